@@ -95,7 +95,9 @@ describe("the user's environment", () => {
     expect((await plan()).software.source).toBe('your .venv')
     write({ [`local/${name}`]: longer })
     const { software } = await plan()
-    expect([software.source, software.notes[0]]).toEqual([name, `Not using your .venv, which lacks listed of ${name}.`])
+    expect(software.notes).toEqual([
+      `Not using your .venv, which lacks listed of ${name}. Using the software of ${name}.`,
+    ])
   })
 
   test("keeps a package whose name starts with conda's, and needs no consent for pip's own checkout", async () => {
@@ -119,6 +121,63 @@ describe("the user's environment", () => {
       'local/run.sh': 'uv run --extra plot main.py',
     })
     expect((await plan('bash run.sh')).export).toEqual(['--frozen', '--extra=plot'])
+  })
+
+  test('is the .venv for uv run, and keeps what she has added if uv would update it', async () => {
+    const { root, write, install, plan, variables } = setUp()
+    const lock = (version: string) => `[[package]]
+name = "a"
+source.virtual = "."
+dependencies = [{ name = "six" }, { name = "colorama", marker = "os_name == 'nt'" }]
+optional-dependencies.plot = [{ name = "lacking" }]
+metadata.requires-dist = [{ name = "six" }]
+[[package]]
+name = "six"
+version = "${version}"
+source.registry = "https://pypi.org/simple"`
+    write({ 'local/pyproject.toml': '[project]\nname = "a"\ndependencies = ["six"]', 'local/uv.lock': lock('1.0') })
+    for (const name of ['six', 'tabulate']) install('local/.venv', name)
+    install('active', 'active')
+    variables['VIRTUAL_ENV'] = join(root, 'active')
+    const chosen = async (command = 'uv run a.py') => {
+      const { software, names } = await plan(command)
+      return [software.source, ...names]
+    }
+    expect(await chosen('uv run --with rich a.py')).toEqual(['your .venv', 'six', 'tabulate'])
+    expect(await chosen('uv run --extra plot a.py')).toEqual(['uv.lock', 'tabulate'])
+    expect(await chosen('uv run --exact a.py')).toEqual(['uv.lock'])
+    expect(await chosen('uv run -p 3.13 a.py')).toEqual(['uv.lock'])
+    write({ 'local/uv.lock': lock('2.0') })
+    expect(await chosen()).toEqual(['uv.lock', 'tabulate'])
+  })
+
+  test("is Poetry's in the home, with the metadata and commands that its RECORD has by absolute paths", async () => {
+    const { root, write, install, plan } = setUp()
+    const hash = createHash('sha256').update(join(root, 'local')).digest('base64url').slice(0, 8)
+    const prefix = `.cache/pypoetry/virtualenvs/study-${hash}-py3.11`
+    const paths = [`${SITE}/study.pth`, `${SITE}/study-1.0.dist-info/METADATA`, 'bin/study']
+    const origin = { url: pathToFileURL(join(root, 'local')), dir_info: { editable: true } }
+    install(
+      prefix,
+      'study',
+      origin,
+      paths.map((path) => join(root, 'link', path)),
+    )
+    symlinkSync(prefix, join(root, 'link'))
+    write({ [`${prefix}/${SITE}/study.pth`]: join(root, 'local'), [`${prefix}/bin/study`]: '#!/a/python' })
+    expect((await plan('poetry run study')).runFiles).toMatchObject({
+      '@SITE@/study.pth': '@PATH:.:PATH@',
+      '@SITE@/study-1.0.dist-info/METADATA': expect.stringContaining('Version: 1.0'),
+      'bin/study': '#!/usr/bin/env python',
+    })
+  })
+
+  test("is not replaced by the worker's Python in a script that would escape the check for that", async () => {
+    const { write, install, plan } = setUp()
+    install('local/.venv', 'six')
+    write({ 'local/a.py': '#!/usr/bin/python3 -I' }, 0o755)
+    await expect(plan('./a.py')).rejects.toThrow("without the job's packages")
+    expect((await plan('python a.py')).names).toEqual(['six'])
   })
 
   test("is found under its absolute path in the job's copy of a script", async () => {
@@ -355,11 +414,11 @@ describe('without an environment', () => {
       ['lab/DESCRIPTION', 'lab/Meta/package.rds', 'lab/libs/code.so'],
       ['mine/DESCRIPTION', 'mine/Meta/package.rds'],
     ])
-    expect(job.condaAttempts.map(({ specs }) => specs.join(' '))).toEqual([
-      'r-base=4.2.2 r-r6=1.0',
-      'r-base=4.2.2 r-r6',
+    expect(job.condaAttempts.map(({ specs }) => specs.join(' '))).toEqual(['r-base=4.2.2 r-r6=1.0', 'r-base=4.2 r-r6'])
+    expect(job.rPackages).toEqual([
+      { name: 'r-r6', title: 'R6', location: join(root, 'site/R6'), isRequired: true, isLoaded: false },
     ])
-    expect(job.rPackages).toEqual([{ name: 'r-r6', title: 'R6', location: join(root, 'site/R6'), isRequired: true }])
+    expect(job.versions).toEqual({ 'r-base': '4.2.2' })
     const chosen = await plan('Rscript a.R', { allow: ['../site/R6'] })
     expect([chosen.rPackages, listSent(chosen.software)]).toEqual([[], expect.arrayContaining(['R6/DESCRIPTION'])])
     utimesSync(join(root, 'library/mine/DESCRIPTION'), 1, 1)
@@ -382,12 +441,12 @@ describe('without an environment', () => {
     })
     const { software, rPackages } = await plan('Rscript a.R')
     expect([listSent(software), rPackages]).toMatchObject([[], [{ title: 'Rcpp', location: '' }]])
-    expect(software.notes.at(-1)).toMatch(/mine.*R CMD INSTALL/)
+    expect(software.details.at(-1)).toMatch(/mine.*R CMD INSTALL/)
   })
 
   test('the other compilers are named if a package is for compiling against', async () => {
     const { write, plan } = withR()
-    const notes = async () => (await plan('Rscript a.R')).software.notes.join()
+    const notes = async () => (await plan('Rscript a.R')).software.details.join()
     write({ ...rPackage('library/Rcpp', 'Repository: CRAN'), 'local/a.R': 'library(Rcpp)' })
     expect(await notes()).not.toContain('compilers')
     write({ 'library/Rcpp/include/Rcpp.h': '' })
@@ -455,7 +514,7 @@ describe('without an environment', () => {
     variables['PATH'] += `:${root}/local/.venv/bin`
     expect(await plan('sh run.sh')).toMatchObject({
       names: ['six'],
-      condaAttempts: [{ specs: ['r-base=4.2.2', 'python=@PYTHON@', 'pip'] }],
+      condaAttempts: ['4.2.2', '4.2'].map((release) => ({ specs: [`r-base=${release}`, 'python=@PYTHON@', 'pip'] })),
     })
   })
 

@@ -106,8 +106,8 @@ describe('repairs', () => {
       "PyTorch's index",
     ],
   ])('%s becomes "%s", and a note says so', (line, repaired, note) => {
-    const { file, notes } = plan({ 'requirements.txt': line })
-    expect([file('requirements.txt'), notes[1]]).toEqual([repaired, expect.stringContaining(note)])
+    const { file, details } = plan({ 'requirements.txt': line })
+    expect([file('requirements.txt'), details[0]]).toEqual([repaired, expect.stringContaining(note)])
   })
 
   test('includes are followed once, relative to their file', () => {
@@ -153,8 +153,8 @@ describe('repairs', () => {
 
   test('an outdated uv.lock is not used', () => {
     expect(plan({ 'pyproject.toml': PROJECT, 'uv.lock': LOCK }).setting('export')).toBe('--frozen')
-    const { setting, notes } = plan({ 'pyproject.toml': PROJECT.replace('<3', '<2'), 'uv.lock': LOCK })
-    expect([setting('export'), notes[1]]).toEqual(['', expect.stringMatching(/uv lock.*numpy/)])
+    const { setting, details } = plan({ 'pyproject.toml': PROJECT.replace('<3', '<2'), 'uv.lock': LOCK })
+    expect([setting('export'), details[0]]).toEqual(['', expect.stringMatching(/uv lock.*numpy/)])
   })
 
   test.each<[string, Files, string]>([
@@ -170,6 +170,16 @@ describe('repairs', () => {
       pythons,
     )
   })
+})
+
+test.each([
+  ['python fit.py; ls | head', ''],
+  ['cut -f1 a | sort | uniq', 'LC_COLLATE'],
+  ['LC_ALL=C sort a', ''],
+  ['sort -n a', 'LC_NUMERIC'],
+  ['date +%s; date -d @0 +%b', 'LC_TIME TZ'],
+])('the result of %j depends on %j', (script, uses) => {
+  expect(plan({}, { argv: ['sh', '-c', script] }).setting('localeUses')).toBe(uses)
 })
 
 describe('a failed job', () => {
@@ -189,6 +199,7 @@ describe('a failed job', () => {
     [missing, {}, 'Activate an environment'],
     ['There are not enough slots available in the system to satisfy the 2', {}, '--cpus'],
     [missing, { source: 'your .venv', isInstalled: true }, 'works on this computer with your .venv'],
+    [missing, { source: 'the software of lab' }, '--software lab:FOLDER'],
     [missing, { source: 'docker://python' }, 'The image has no sklearn'],
     ['there is no package called ‘Rcpp’', { source: 'pixi.toml' }, 'list that in pixi.toml'],
     ['env: ‘Rscript’: No such file or directory', {}, '[r-base]'],

@@ -100,7 +100,7 @@ describe("installing a job's software", { tags: ['conda', 'slow', 'curl', 'opens
     expect(await account.submit({ 'environment.yml': exported }, 'kept; newer').start().ended).toMatchObject({
       stdout: 'kept 1.2.3\nnewer 2\n',
       stderr: expect.stringMatching(
-        /build strings.*system libraries.*patch releases.*any version of: gone newer.*Linux: gone\n/s,
+        /build strings.*system libraries.*patch releases.*any version of: gone newer.*Linux: gone\b/s,
       ),
     })
     expect(await account.submit(needs('hello=1.2.0'), 'hello').start().ended).toMatchObject({ code: 125 })

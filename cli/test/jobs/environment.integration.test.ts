@@ -14,10 +14,12 @@ describe("a job's environment", { tags: ['rsync', 'python3'] }, () => {
     expect((await run(script, '--env', 'TZ=EST5')).stdout).toBe('19\n|C\n')
   })
 
-  test('lists a locale and a time zone that the worker lacks', async () => {
-    const { stdout, stderr } = await createCluster({ LANG: 'xx_XX.UTF-8' }).run('echo $LANG', '--env', 'TZ=Moon/Base')
-    expect(stdout).toBe('C.UTF-8\n')
-    expect(stderr).toMatch(/lacks your time zone Moon\/Base.*lacks your locale xx_XX.UTF-8/s)
+  test('lacking her locale or time zone stops only a job that depends on it', async () => {
+    const { run } = createCluster({ LANG: 'xx_XX.UTF-8' })
+    expect(await run('echo $LANG')).toMatchObject({ stdout: 'C.UTF-8\n', stderr: expect.not.stringContaining('lacks') })
+    await expect(run('echo | sort')).rejects.toThrow(/125.*lacks your locale xx_XX.UTF-8/s)
+    await run('echo | sort', '--env', 'LC_ALL=C.UTF-8')
+    await expect(run('date -d @0', '--env', 'TZ=Moon/Base')).rejects.toThrow('lacks your time zone Moon/Base')
   })
 
   test('names a program that only the laptop has, before the job is submitted', async () => {

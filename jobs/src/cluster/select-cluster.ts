@@ -1,4 +1,5 @@
-import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
+import { existsSync, readFileSync } from 'node:fs'
+import { decodeStored, storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { readStoredFile } from '@muster/runtime/files/stored-file.ts'
@@ -6,7 +7,7 @@ import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { requirePosix } from '@muster/runtime/workstation/platform.ts'
 import { type Static, Type } from 'typebox'
 import type { ComputerDeps } from '../deps.ts'
-import { projectOf, statePath } from '../laptop/local-state.ts'
+import { projectOf, projectOnCluster, statePath } from '../laptop/local-state.ts'
 import { findProjectRoot } from '../laptop/project-root.ts'
 import { listHosts, openConnection } from './connection.ts'
 import type { Connection } from './connection-types.ts'
@@ -25,6 +26,16 @@ const SITE_OPTIONS_FORMAT = storedFormat('jobs/site-options', SiteOptions, {
 const LAST_CLUSTER_FORMAT = storedFormat('jobs/last-cluster', LastCluster, {
   recovery: 'Move it out of the folder, and choose the cluster with --cluster.',
 })
+
+/** The value of --software that has chosen the target's own software for a project. */
+const SOFTWARE_FORMAT = storedFormat('jobs/software-choice', Type.Object({ choice: Type.Optional(Type.String()) }), {
+  recovery: 'Move it out of the folder, and pass --software again.',
+})
+
+type Computer = Pick<ComputerDeps, 'environment'>
+
+const softwareFile = (deps: Computer, host: string) =>
+  statePath(deps, `${projectOnCluster(deps, host, findProjectRoot(deps.environment))}.software`)
 
 const lastClusterFile = (deps: ComputerDeps) =>
   statePath(deps, `${projectOf(deps, findProjectRoot(deps.environment))}.cluster`)
@@ -55,13 +66,22 @@ export async function connectToCluster(deps: ComputerDeps, named: string | undef
   })
 }
 
-/** Makes a cluster the default for this folder, and these options the defaults for the cluster. */
-export async function rememberCluster(deps: ComputerDeps, host: string, used: SiteOptions): Promise<void> {
+/** Makes a cluster the default for this folder, and these options the defaults for the cluster, or for the folder there. */
+export async function rememberCluster(
+  deps: ComputerDeps,
+  host: string,
+  used: SiteOptions & { readonly software?: string; readonly container?: string },
+): Promise<void> {
   const { account, installOn } = { ...(await readSiteOptions(deps, host)), ...used }
   const files = new Map<string, unknown>([
     [lastClusterFile(deps), { host, isForeign: !(await listHosts(deps)).includes(host) }],
     [statePath(deps, `${host}.site.json`), { account, installOn }],
   ])
+  const { software, container } = used
+  if (software !== undefined && container === undefined) {
+    const isOfMachine = software === 'none' || software.startsWith(`${host}:`)
+    files.set(softwareFile(deps, host), { choice: isOfMachine ? software : undefined })
+  }
   for (const [file, value] of files)
     if ((await readIfPresent(file)) !== JSON.stringify(value)) await replaceFile(file, JSON.stringify(value))
 }
@@ -69,6 +89,12 @@ export async function rememberCluster(deps: ComputerDeps, host: string, used: Si
 /** Returns the options that were last used on a cluster. */
 export async function readSiteOptions(deps: ComputerDeps, host: string): Promise<SiteOptions> {
   return (await readStoredFile(statePath(deps, `${host}.site.json`), SITE_OPTIONS_FORMAT)) ?? {}
+}
+
+/** Returns the value of --software that this folder's jobs have on a cluster without that option. */
+export function readSoftwareChoice(deps: Computer, host: string): string | undefined {
+  const file = softwareFile(deps, host)
+  return existsSync(file) ? decodeStored(SOFTWARE_FORMAT, readFileSync(file), file)?.choice : undefined
 }
 
 /** Formats a command for one job, with `--cluster` if it could be needed. */

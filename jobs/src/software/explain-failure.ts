@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { quoteForDisplay } from '@muster/protocol/encoding/shell-quote.ts'
 import { pathsIn } from '@muster/runtime/workstation/inspect-file.ts'
+import { isOfMachine } from './existing.ts'
 
 /** Commands whose package is known. No other name is ever advised: in a public index, it may belong to anybody. */
 const CONDA_PACKAGES = new Map(
@@ -64,6 +65,7 @@ export function explainSoftwareFailure(failure: Failure): string | undefined {
   if (name === command && existsSync(join(folder, name))) return `To run a file of this folder, write ./${name}`
   if (name === module && [name, `${name}.py`, `src/${name}`].some((path) => existsSync(join(folder, path))))
     return `${name} is in this folder. Check that it is uploaded, and add --env PYTHONPATH=.:src`
+  if (isOfMachine(source)) return explainMachine(failure, name)
   if (source !== undefined && /:\/\/|^\/|\.sif$/.test(source))
     return `The image has no ${name}. Add it, or use another image.`
   const unused = source === undefined || failure.isInstalled ? findUnusedFile(folder) : undefined
@@ -74,6 +76,11 @@ export function explainSoftwareFailure(failure: Failure): string | undefined {
     return `The job has no R package ${name}. Follow the warning about it above. If there is none, check that it is installed on this computer, and add library(${name}) to the script.`
   if (name === library) return `R has no package ${name}. ${findCondaPackage(source)}`
   return explainCommand(failure, name)
+}
+
+function explainMachine({ host, source }: Pick<Failure, 'host' | 'source'>, name: string): string {
+  const other = `To use another environment there, add --software ${host}:FOLDER`
+  return `There is no ${name} in ${source}. ${other}\nTo install your own, add --software auto. If ${host} has no internet, that names its best environment.`
 }
 
 function findUnusedFile(folder: string): string | undefined {
@@ -104,6 +111,7 @@ export function explainCommand(
     return 'To run in a container, use --container docker://NAME'
   if (/^(conda|mamba|module)$/.test(command))
     return `Leave out "${command}", and list the packages in environment.yml. Jobs start with them active.`
+  if (isOfMachine(source)) return explainMachine({ host, source }, command)
   const known = CONDA_PACKAGES.get(command)
   if (known !== undefined && isInstalled)
     return `The worker has no ${command}. Install ${known} into a conda environment with your other packages, and activate that.`

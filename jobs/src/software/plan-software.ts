@@ -6,12 +6,17 @@ import { TOOL_PINS } from '@muster/contexts/distributions/tool-pins.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { followLinks, pathBelow } from '@muster/runtime/workstation/inspect-file.ts'
+import { readSoftwareChoice } from '../cluster/select-cluster.ts'
 import { readAdmittedStart } from '../laptop/gate.ts'
 import { isCondaList, readCondaFile, readCondaList } from './conda.ts'
-import { addOwnR, type Choice, chooseInstalled, R_COMMAND } from './installed/choose.ts'
-import { type Redirections, redirectEnvironment } from './installed/find-environment.ts'
+import { isOfMachine, parseMachinePrefix, useMachine } from './existing.ts'
+import { addOwnR, chooseInstalled, R_COMMAND } from './installed/choose.ts'
+import { namesEnvironment, type Redirections, redirectEnvironment } from './installed/find-environment.ts'
 import { isPythonPath } from './installed/imports.ts'
 import { listUnprovided } from './installed/programs.ts'
+import { addPythonPackages } from './installed/python-packages.ts'
+import { readUvEnvironment, type UvEnvironment } from './installed/uv-project.ts'
+import { listLocaleUses } from './locale-use.ts'
 import { readPixi } from './pixi.ts'
 import {
   hasDependencies,
@@ -25,10 +30,12 @@ import {
 import { readDescription, readRenvLock, refuseOwnSources } from './r-project.ts'
 import {
   badFile,
+  type Choice,
   emptyRecipe,
   includeSource,
   noteRepair,
   type Project,
+  type ProjectOnLaptop,
   parseTable,
   type Recipe,
   readText,
@@ -45,7 +52,7 @@ const USED_LATER = ['variables.sh', 'tasks.toml']
 
 /** A job, as far as its software depends on it. */
 export interface SoftwareRequest extends Project {
-  /** The value of --software. */
+  /** The value of --software: a file, `none`, `auto` or `HOST:FOLDER`. */
   readonly choice: string | undefined
   /** An address, or the path of an image as the job sees it. */
   readonly image: string | undefined
@@ -59,8 +66,10 @@ export interface SoftwareRequest extends Project {
 export interface SoftwarePlan
   extends Redirections,
     Pick<Recipe, 'outside' | 'readOutside' | 'storedVariables' | 'declaredVariables'> {
-  /** What was chosen and repaired, for the user. */
-  readonly notes: string[]
+  /** What was chosen, in at most one line. */
+  readonly notes: readonly string[]
+  /** What was repaired, which the worker prints when it first installs the software. */
+  readonly details: readonly string[]
   /** The contents of the run's folder `software/`. */
   readonly files: Map<string, string>
   /** The user's environment, the environment file or the image. */
@@ -74,29 +83,43 @@ export interface SoftwarePlan
 
 /** Chooses a job's software, and describes it so that a worker can install it. @throws {CliError} bad-file, usage */
 export function planSoftware(request: SoftwareRequest): SoftwarePlan {
+  const remembered = request.choice === undefined && request.image === undefined ? readRemembered(request) : undefined
+  const choice = request.choice === 'auto' ? undefined : (request.choice ?? remembered)
+  const plan = planChoice({ ...request, choice })
+  const note = printable(`Using ${plan.source}, as last time. For your own, add --software auto.`)
+  return remembered === undefined ? plan : { ...plan, notes: [note] }
+}
+
+function readRemembered({ laptop }: SoftwareRequest): string | undefined {
+  return laptop && readSoftwareChoice({ environment: laptop }, laptop.gate.host)
+}
+
+function planChoice(request: SoftwareRequest): SoftwarePlan {
   const { folder, argv, paths, laptop, isNotebook, hasGpus } = request
   const image = checkImage(request)
   const recipe = emptyRecipe()
-  const {
-    source = image,
-    prefix,
-    isInstalled = false,
-  }: Choice = image === undefined ? chooseSoftware(request, recipe) : {}
+  const chosen: Choice = image === undefined ? (chooseMachine(request, recipe) ?? chooseSoftware(request, recipe)) : {}
+  const { source = image, prefix, isInstalled = false, existing } = chosen
+  const usesMachine = isOfMachine(source)
+  const isInstalling = chosen.source !== undefined && existing === undefined && !usesMachine
   const { files, inputs, settings, outside, readOutside, sentPackages } = recipe
-  for (const [name, lines] of Object.entries(source === image ? {} : renderRequirements(recipe)))
+  for (const [name, lines] of Object.entries(isInstalling ? renderRequirements(recipe) : {}))
     files.set(name, lines.map((line) => `${line}\n`).join(''))
   // What each run installs for itself needs no new environment.
   const shared = { ...settings, runFiles: undefined, projects: settings.projects.map(({ name }) => name) }
   const key =
-    source === undefined
+    !isInstalling && image === undefined
       ? ''
       : digest([image, inputs, shared, [...files].filter(([name]) => !USED_LATER.includes(name))])
 
   const redirections =
-    laptop && paths && source !== image
-      ? redirectEnvironment(request, laptop, prefix)
+    laptop && paths && (isInstalling || existing?.prefix)
+      ? redirectEnvironment(request, laptop, chosen)
       : { argv, aliases: [], rewrittenScripts: new Map() }
   noteRepair(recipe, "Selecting this software in the job's copy of", [...redirections.rewrittenScripts.keys()])
+  if (isInstalling) refuseIsolatedScripts(request, redirections)
+  const pythonPath = image === undefined && existing === undefined ? listPythonPath(request, recipe) : []
+  const details = recipe.notes.map((note) => printable(note))
   const plan = {
     ...settings,
     key,
@@ -107,29 +130,41 @@ export function planSoftware(request: SoftwareRequest): SoftwarePlan {
     hasGpus,
     hasRepository: request.repository !== undefined,
     aliases: redirections.aliases,
-    pythonPath: image === undefined ? listPythonPath(request, recipe) : [],
+    pythonPath,
+    details,
+    existing,
+    usesMachine,
+    host: laptop?.gate.host ?? '',
+    namesEnvironment: namesEnvironment(request),
+    localeUses: listLocaleUses(request.scan),
     files: [...files.keys()],
     tools: describeTools(),
   }
   files.set('plan.json', JSON.stringify({ ...plan, id: digest([plan, [...files]]) }))
-  const notes = recipe.notes.map((note) => printable(note))
   return {
     ...redirections,
     // The worker's Python of that path would lack her packages.
     argv: redirections.argv.map((token, at) =>
-      at === 0 && isInstalled && isPythonPath(token) && existsSync(token) ? basename(token) : token,
+      at === 0 && isInstalled && isInstalling && isPythonPath(token) && existsSync(token) ? basename(token) : token,
     ),
-    notes,
+    notes: [printable(recipe.summary.join(' '))].filter(Boolean),
+    details,
     files,
     source,
     isInstalled,
-    programs: image === undefined && laptop ? listUnprovided({ ...request, laptop }, recipe, prefix) : [],
+    programs: image === undefined && laptop && !existing ? listUnprovided({ ...request, laptop }, recipe, prefix) : [],
     outside,
     readOutside,
     storedVariables: recipe.storedVariables,
     declaredVariables: recipe.declaredVariables,
     sentPackages,
   }
+}
+
+function chooseMachine(request: SoftwareRequest, recipe: Recipe): Choice | undefined {
+  const { laptop, choice } = request
+  const prefix = laptop && parseMachinePrefix(choice, laptop.gate.host)
+  return laptop && (choice === 'none' || prefix) ? useMachine({ ...request, laptop }, recipe, prefix) : undefined
 }
 
 /** Fills in the recipe from what the command would use on this computer, if that has all that the project's file lists. */
@@ -139,12 +174,12 @@ function chooseSoftware(request: SoftwareRequest, recipe: Recipe): Choice {
   const [path, ...others] = findSources(request, commands)
   const job = laptop && paths && choice === undefined ? { ...request, laptop } : undefined
   const isOwn = job !== undefined && !decidesByItself(job, path, commands)
-  const installed = isOwn
-    ? chooseInstalled(job, recipe, path, (scratch) => path && readChosenSource(job, scratch, path))
-    : undefined
+  const uv = job && !isOwn ? findUvEnvironment(job, path, commands) : undefined
+  const read = (scratch: Recipe) => path && readChosenSource(request, scratch, path)
+  const installed = job && (isOwn || uv?.isSynced) ? chooseInstalled(job, recipe, path, read, uv?.found) : undefined
   if (installed !== undefined || path === undefined) return installed ?? {}
   const alternatives = others.length === 0 ? '' : ` To use ${others.join(' or ')} instead, add --software FILE.`
-  recipe.notes.push(`Using the software of ${path}.${alternatives}`)
+  recipe.summary.push(`Using the software of ${path}.${alternatives}`)
   readChosenSource(request, recipe, path)
   refuseOwnSources(recipe, path)
   const inRoot = (name: string) => posix.join(recipe.settings.root, name)
@@ -155,8 +190,37 @@ function chooseSoftware(request: SoftwareRequest, recipe: Recipe): Choice {
   if (recipe.settings.needsVersion)
     recipe.notes.push('The project gets version 0.0.0, because it has no git repository.')
   dateByCommit(request, recipe, path)
-  if (isOwn) addOwnR(job, recipe)
+  if (job && uv) addUvExtras(job, recipe, uv)
+  if (isOwn || (job && uv)) addOwnR(job, recipe)
   return { source: path }
+}
+
+/** @param path - a file by which the command decides itself */
+function findUvEnvironment(project: Project, path: string | undefined, commands: string): UvEnvironment | undefined {
+  const isUvProject = path !== undefined && !/\bpixi +run\b/.test(commands) && !hasInlineMetadata(project, path)
+  return isUvProject ? readUvEnvironment(project, path) : undefined
+}
+
+/** Adds the packages that `uv run` would leave in her .venv while it updates the others. */
+function addUvExtras(job: ProjectOnLaptop, recipe: Recipe, { found, added }: UvEnvironment): void {
+  if (added.packages.length === 0) return
+  if (found.isChosenByFolder)
+    recipe.readOutside.push({ real: found.prefix, reason: 'the project uses this environment' })
+  const names = added.packages.map(({ name }) => name)
+  noteRepair(recipe, `Adding from ${found.label}`, names)
+  addPythonPackages(job, recipe, added)
+}
+
+/** With these options, a Python skips the worker's check in other_python.py. @throws {CliError} bad-file */
+function refuseIsolatedScripts({ scan }: Project, { rewrittenScripts }: Redirections): void {
+  const programs = new Set(scan.programs.values().map((program) => basename(program)))
+  for (const { path, text } of scan.scripts) {
+    const line = /^#! *\/\S*\/python[\d.]* +-[a-zA-Z]*[IsS].*/.exec(text)?.[0]
+    if (line === undefined || rewrittenScripts.has(path) || !programs.has(basename(path))) continue
+    throw new CliError('bad-file', printable(`${path} would run without the job's packages, because of ${line}`), {
+      hint: "Change that line to: #!/usr/bin/env python3\nTo use the worker's Python on purpose, add --software none.",
+    })
+  }
 }
 
 /** The paths in the nearest project file are relative to its own folder, also if that is not the project's top. */
@@ -235,7 +299,7 @@ function listSources(request: SoftwareRequest, commands: string, folder: string)
     ? parseTable('TOML', readText(request, pathOf('pyproject.toml')), pathOf('pyproject.toml'))
     : {}
   const python = has('uv.lock') && has('pyproject.toml') ? 'uv.lock' : 'pyproject.toml'
-  const isNamed = (/\buv +run\b/.test(commands) && 'project' in manifest) || /\bpoetry +run\b/.test(commands)
+  const isNamed = (/\buv +run\b/.test(commands) && 'project' in manifest) || /\b(poetry|pdm) +run\b/.test(commands)
   const found = [
     isNamed && python,
     'pixi.toml',

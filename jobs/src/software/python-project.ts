@@ -23,6 +23,9 @@ import { addLocalInputs, addRequirements, packageName } from './requirements.ts'
 const MINORS = [12, 13, 14, 11, 10, 9, 8, 7]
 const UV_OPTION_WITH_VALUE = /^(-[pw]|--((no-|only-)?(extra|group)|package|python|with(-\w+)?|env-file|index))$/
 
+/** Returns the options of `uv run` in the command. */
+export const listUvOptions = (project: Project) => runOptions(project, 'uv', UV_OPTION_WITH_VALUE)
+
 /** Reads a requirements.txt. */
 export function readRequirements(project: Project, recipe: Recipe, path: string, text: string): void {
   addRequirements(project, recipe, text, path)
@@ -61,7 +64,7 @@ export function hasDependencies(manifest: Table): boolean {
   )
 }
 
-/** Reads a pyproject.toml, with the versions of its uv.lock if `isLocked`, or else of a poetry.lock. */
+/** Reads a pyproject.toml, with the versions of its uv.lock if `isLocked`, or else of a pdm.lock or poetry.lock. */
 export function readPyproject(project: Project, recipe: Recipe, path: string, isLocked: boolean): void {
   const manifest = parseTable('TOML', readText(project, path), path)
   const { dependencies, 'requires-python': python } = tableAt(manifest, 'project')
@@ -69,12 +72,13 @@ export function readPyproject(project: Project, recipe: Recipe, path: string, is
   const { settings } = recipe
   requireUpload(project, path)
   settings.root = posix.dirname(path)
-  settings.commands = ['uv', 'poetry']
+  settings.commands = ['uv', 'poetry', ...(project.scan.programs.has('pdm') ? ['pdm'] : [])]
   addLocalInputs(project, recipe, '')
   declare(recipe, manifest, dependencies)
   choosePythons(project, recipe, python ?? poetryVersion(tableAt(poetry, 'dependencies')['python']))
-  const options = runOptions(project, 'uv', UV_OPTION_WITH_VALUE)
-  const lockPath = posix.join(settings.root, isLocked ? 'uv.lock' : 'poetry.lock')
+  const options = listUvOptions(project)
+  const other = project.paths?.has(posix.join(settings.root, 'pdm.lock')) ? 'pdm.lock' : 'poetry.lock'
+  const lockPath = posix.join(settings.root, isLocked ? 'uv.lock' : other)
   const lock = readOptional(project, lockPath)
   const locked = listOf(parseTable('TOML', lock, lockPath)['package']).map((one) => tableAt(one))
   recipe.inputs.push(lock)
@@ -162,7 +166,7 @@ function declare(recipe: Recipe, manifest: Table, dependencies: unknown): void {
 }
 
 /** Names the dependencies that were added or changed since uv.lock was written. `uv lock --check` needs its index. */
-function findChanged(manifest: Table, locked: readonly Table[]): readonly string[] {
+export function findChanged(manifest: Table, locked: readonly Table[]): readonly string[] {
   const { name, dependencies } = tableAt(manifest, 'project')
   const own = locked.find((one) => one['name'] === packageName(String(name)))
   const known = listOf(tableAt(own, 'metadata')['requires-dist']).map((one) => tableAt(one))
@@ -248,11 +252,11 @@ function poetryVersion(constraint: unknown): string {
 }
 
 /** Prefers the Python that the folder uses on this computer. Its patch level is ignored, as conda-forge lacks some. */
-function choosePythons(project: Project, recipe: Recipe, required: unknown): void {
+export function choosePythons(project: Project, recipe: Recipe, required: unknown): void {
   const range = stringsOf(required)[0] ?? ''
   const read = (name: string) => readRecord('/', resolve(project.folder, recipe.settings.root, name))
   const named = [
-    ...runOptions(project, 'uv', UV_OPTION_WITH_VALUE).filter((one) => /^(-p|--python)=/.test(one)),
+    ...listUvOptions(project).filter((one) => /^(-p|--python)=/.test(one)),
     ...['.python-version', 'runtime.txt'].map((name) => /^(c?python-?)?[23]\..*/m.exec(read(name))?.[0]),
     ...['.venv', 'venv'].map((name) => /^version.*/m.exec(read(`${name}/pyvenv.cfg`))?.[0]),
   ].flatMap((text) => /[23]\.\d+/.exec(text ?? '') ?? [])

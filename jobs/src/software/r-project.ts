@@ -7,7 +7,7 @@ export const BASE =
   'R base compiler datasets graphics grDevices grid methods parallel splines stats stats4 tcltk tools utils'.split(' ')
 
 /** Without this, the project's .Rprofile would download renv, and hide the installed packages. */
-const WITHOUT_RENV =
+export const WITHOUT_RENV =
   'export RENV_CONFIG_AUTOLOADER_ENABLED=FALSE RENV_AUTOLOADER_ENABLED=FALSE RENV_ACTIVATE_PROJECT=FALSE\n'
 
 /** Reads an renv.lock. Conda builds each version only for some releases of R, so the job lists those that differ. */
@@ -60,12 +60,23 @@ export function refuseOwnSources({ ownRPackages: names }: Recipe, path: string):
   )
 }
 
-/** Makes the recipe install R's packages from conda. @param versions - by conda's names; empty for any */
+/**
+ * Makes the recipe install R's packages from conda: all of these versions, or else conda's own set for that release of R.
+ * Nobody has tested a mixture, and conda's metadata does not rule out one that fails to load.
+ *
+ * @param versions - by conda's names; empty for any
+ */
 export function addPackages({ settings, files }: Recipe, versions: ReadonlyMap<string, string>): void {
   const names = [...versions.keys()]
   settings.channels = ['conda-forge', ...(names.some((name) => name.startsWith('bioconductor-')) ? ['bioconda'] : [])]
+  const python = settings.pythons.length > 0 ? ['python=@PYTHON@', 'pip'] : []
+  const exact = Array.from(versions, ([name, version]) => (version ? `${name}=${version}` : name))
+  // Conda knows nothing of what her own copies, or the packages that it lacks, depend on. So every name stays.
+  const free = exact.map((spec) => /^r-base=\d+\.\d+/.exec(spec)?.[0] ?? spec.replace(/=.*/, ''))
+  const message = 'one consistent set from conda-forge, which has no working set of your versions'
   settings.condaAttempts = [
-    { message: '', specs: Array.from(versions, ([name, version]) => (version ? `${name}=${version}` : name)) },
+    { message: '', specs: [...exact, ...python] },
+    ...(free.join() === exact.join() ? [] : [{ message, specs: [...free, ...python] }]),
   ]
   settings.loosening = 'any'
   settings.essential = names

@@ -25,7 +25,7 @@ import {
 const MAX_BYTES = 16 * 2 ** 20
 
 /** The computer whose packages a job gets. */
-export interface Laptop extends Pick<Environment, 'home' | 'workingFolder' | 'platform' | 'childEnv'> {
+export interface Laptop extends Omit<Environment, 'variables'> {
   readonly variables: PythonVariables
   readonly gate: UploadGate
 }
@@ -49,8 +49,32 @@ export interface ProjectOnLaptop extends Project {
   readonly laptop: Laptop
 }
 
+/** What a job's software is taken from. */
+export interface Choice {
+  readonly source?: string | undefined
+  /** The user's virtual or conda environment. */
+  readonly prefix?: string
+  /** Whether it reproduces what she has installed. */
+  readonly isInstalled?: boolean
+  readonly existing?: ExistingSoftware
+}
+
+/** Software that is on the job's machine already, so that nothing is installed. existing.py activates it. */
+export interface ExistingSoftware {
+  /** A virtual or conda environment. Empty for what the variables lead to. */
+  readonly prefix: string
+  /** If that machine is this computer: the project's real path, and the variables that lead to her Python and R. */
+  readonly project: string
+  readonly variables: Readonly<Record<string, string | undefined>>
+  /** The project's folders with software, which its copy lacks. They are relative to it. */
+  readonly folders: readonly string[]
+}
+
 /** What a worker needs to build an environment. The reader of each format fills it in. */
 export interface Recipe {
+  /** What was chosen. It is the one line that every run prints. */
+  readonly summary: string[]
+  /** What was repaired or left out. It is printed when the environment is first installed. */
   readonly notes: string[]
   /** Everything else that the resolution depends on. A change makes a new environment. */
   readonly inputs: string[]
@@ -109,6 +133,8 @@ export interface PinnedRPackage {
   readonly location: string
   /** Whether the project's file lists it, or the command's scripts load it by name, directly or not. */
   readonly isRequired: boolean
+  /** Whether they load it directly. The worker then checks that it loads. */
+  readonly isLoaded: boolean
 }
 
 /** The part of a recipe that `Plan` in plan.py reads. Paths are relative to the project. */
@@ -141,7 +167,7 @@ export interface RecipeSettings {
   /** How far the version of an `essential` package may differ if no attempt can be solved. Others may then be dropped. */
   loosening: 'none' | 'patch' | 'any'
   essential: readonly string[]
-  /** Her versions by conda's names. The job lists every difference. */
+  /** Her versions by conda's names. The job lists those that differ. */
   versions: Readonly<Record<string, string>>
 
   /** Conda's name for the platform of her installed environment. Empty if the software comes from a file. */
@@ -185,6 +211,7 @@ export function emptyRecipe(): Recipe {
     runFiles: {},
   }
   return {
+    summary: [],
     notes: [],
     inputs: [],
     files: new Map(),
@@ -199,6 +226,12 @@ export function emptyRecipe(): Recipe {
     sentPackages: new Map(),
     settings,
   }
+}
+
+/** Returns the `commands` for an environment that is not from a file. */
+export function listStandIns({ scan }: Project, hasConda: boolean): readonly string[] {
+  const condas = hasConda ? ['conda', 'mamba', 'micromamba'] : []
+  return ['uv', 'poetry', 'pipenv', ...(scan.programs.has('pdm') ? ['pdm'] : []), ...condas]
 }
 
 /** Makes sure that the job gets the source of a package. @returns its path in the job, relative to the project */

@@ -7,6 +7,7 @@ from typing import List, Optional
 from muster.files import read_text
 from muster.programs import ARCHITECTURE, Variables
 from muster.software.gpu import find_gpu
+from muster.software.machine import list_shell_folders, read_shell_variables
 from muster.software.mirrors import mirror_variables
 from muster.software.prefix import activate_prefix, source_scripts
 from muster.software.tools import Tools
@@ -25,17 +26,30 @@ def activate_software(tools: Tools, root: Path, env: Variables, given: Variables
 
         return use_image(tools, root, env, given)
 
-    prefix = _ensure_environment(tools, root) if plan.key else None
+    is_plain = tools.run.settings.batch == "plain"
+    if plan.uses_machine and is_plain:
+        env.update(read_shell_variables(env))
+    if plan.existing:
+        from muster.software.existing import enter_existing
+
+        prefix = enter_existing(plan.existing, root, env)
+    else:
+        prefix = _ensure_environment(tools, root) if plan.key else None
     if not (software / "ready").exists():
         from muster.software.run_software import prepare_run
 
-        tools.cache.once(software / "lock", software / "ready", lambda: prepare_run(tools, prefix, root))
+        tools.cache.once(software / "lock", software / "ready", lambda: prepare_run(tools, prefix, root, env))
+    if plan.existing:
+        _finish_existing(tools, prefix, env)
+        return []
     if plan.is_notebook:
         from muster.software.jupyter import add_jupyter
 
         prefix = add_jupyter(tools, prefix, env)
     _enter(tools, prefix, root, env)
     env["PATH"] = f"{software}/first:{env['PATH']}:{software}/last"
+    if is_plain:
+        env["PATH"] = ":".join([env["PATH"], *list_shell_folders(tools.run.store)])
     if prefix is not None:
         env["MUSTER_PATH"] = f"{software}/first:{software}/python/bin:{prefix}/bin"
         if tools.run.settings.command:
@@ -43,6 +57,23 @@ def activate_software(tools: Tools, root: Path, env: Variables, given: Variables
     if plan.python_path:
         env["PYTHONPATH"] = ":".join(os.path.normpath(root / path) for path in plan.python_path)
     return []
+
+
+def _finish_existing(tools: Tools, prefix: Optional[Path], env: Variables) -> None:
+    """Nothing keeps this software first, so the job's scripts select their Python as they do outside of a job."""
+    software = tools.run.software
+    if (software / "python/pyvenv.cfg").exists():
+        prefix = software / "python"
+        env["PATH"] = f"{prefix}/bin:{env['PATH']}"
+    if tools.plan.is_notebook:
+        from muster.software.jupyter import add_jupyter
+
+        add_jupyter(tools, prefix, env)
+    for name in tools.plan.commands:
+        env.pop(f"BASH_FUNC_{name}%%", None)
+    env["PATH"] = f"{software}/first:{env['PATH']}:{software}/last"
+    if read_text(software / "variables.sh"):
+        source_scripts([software / "variables.sh"], env)
 
 
 def _keep_first(tools: Tools, env: Variables) -> None:
@@ -63,6 +94,7 @@ def _ensure_environment(tools: Tools, root: Path) -> Path:
         from muster.software.build import build_environment
 
         build_environment(tools, prefix, root)
+        tools.has_installed = True
 
     return tools.cache.ensure(f"env-{tools.plan.key}-{ARCHITECTURE}" + (tools.gpu.suffix if tools.gpu else ""), build)
 

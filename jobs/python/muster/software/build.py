@@ -23,6 +23,8 @@ from muster.software.tools import Tools
 
 def build_environment(tools: Tools, prefix: Path, root: Path) -> None:
     say(f"Installing the software of {tools.plan.source} on {HOST}.")
+    if tools.plan.details:
+        say(" ".join(tools.plan.details))
     started_at = time.monotonic()
     pip = Pip(tools, prefix, root)
     record = tools.run.store / ".resolved" / prefix.name
@@ -115,6 +117,8 @@ def _resolve(pip: Pip) -> Resolution:
         declared.install_lock(pip, resolution)
     else:
         declared.resolve_requirements(pip, resolution)
+    if plan.packages and not plan.platform:
+        installed.add_missing(pip, resolution)
     resolution.notes += r_packages.complete_library(tools, pip.prefix)
     records = conda.read_conda_records(pip.prefix)
     resolution.conda = conda.list_builds(tools, records)

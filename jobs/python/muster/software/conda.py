@@ -9,8 +9,9 @@ from typing import Dict, List, Set
 from muster.encoding import Json
 from muster.errors import ProgramFailure
 from muster.files import copy_entry, read_json, read_text, remove, write_file
-from muster.programs import ARCHITECTURE, capture, say
+from muster.programs import ARCHITECTURE, capture
 from muster.software.explain import is_unsolvable, raise_if_fatal
+from muster.software.r_packages import find_load_failure
 from muster.software.tools import Tools
 
 PLATFORM = "linux-" + ARCHITECTURE.replace("x86_", "")
@@ -23,13 +24,6 @@ def install_conda_packages(tools: Tools, prefix: Path, python: str) -> List[str]
     """Tries the plan's attempts, strictest first. Returns messages about what had to be loosened."""
     plan = tools.plan
     changes: List[str] = []
-
-    def report(message: str) -> None:
-        say(message)
-        # Where the user's versions are known, the exact differences are listed instead.
-        if not plan.versions:
-            changes.append(message)
-
     if plan.conda_builds and plan.platform == PLATFORM:
         try:
             tools.create_explicit(prefix, plan.conda_builds)
@@ -41,11 +35,13 @@ def install_conda_packages(tools: Tools, prefix: Path, python: str) -> List[str]
     for count in range(len(attempts) + MAX_LOOSENINGS, 0, -1):
         attempt = attempts.pop(0)
         specs = [spec.replace("@PYTHON@", python) for spec in attempt["specs"]]
-        if attempt["message"]:
-            report(attempt["message"])
+        # Where the user's versions are known, the exact differences are listed instead of each step.
+        if attempt["message"] and (attempt in plan.conda_attempts or not plan.versions):
+            changes.append(attempt["message"])
         try:
             _solve(tools, prefix, specs)
-            break
+            if not attempts or not find_load_failure(tools, prefix):
+                break
         except ProgramFailure as failure:
             if not is_unsolvable(failure) or count == 1:
                 raise

@@ -6,8 +6,10 @@ from typing import Dict
 
 from muster.errors import ProgramFailure
 from muster.files import read_text
+from muster.programs import HOST
 from muster.run import Run
 from muster.software.cache import is_disk_full, was_killed
+from muster.software.machine import advise_own_software
 from muster.software.plan import Plan
 
 UNREACHABLE = (
@@ -54,6 +56,16 @@ def explain_failure(failure: ProgramFailure, run: Run, plan: Plan, cache: Path, 
     return f"{abridge(failure.output)}\nCould not install the job's software." + (f"\n  next: {hint}" if hint else "")
 
 
+def _explain_offline(run: Run, plan: Plan) -> str:
+    steps = ["A download failed. If that was temporary, try again."]
+    if run.settings.batch != "plain" and run.settings.install_on != "login":
+        steps.append("If only the login node has internet access, add --install-on login.")
+    if plan.key and not plan.image:
+        steps.append(advise_own_software(run, plan))
+    steps.append(f"To download through a mirror or a proxy, set it in ~/.config/muster/mirrors on {plan.host or HOST}.")
+    return "\n        ".join(steps)
+
+
 def _find_hint(output: str, run: Run, plan: Plan, mirrors: Dict[str, str]) -> str:
     has_mirror = bool(mirrors.get("conda") or mirrors.get("pypi"))
     # The channels that are "not loaded" also include those whose download was cut short.
@@ -66,9 +78,9 @@ def _find_hint(output: str, run: Run, plan: Plan, mirrors: Dict[str, str]) -> st
         "Put them in ~/.netrc on the cluster, or pass a token with --secret NAME.",
         "sha256 (checksum|does)|hash mismatch|incorrect download": "A download is damaged or was altered. "
         "Try again, and then check the mirror or proxy.",
-        UNREACHABLE: "A download failed. Check the address above. If the workers have no internet, use "
-        "--install-on login, or set a mirror or proxy in ~/.config/muster/mirrors on the cluster.",
     }
+    if re.search(UNREACHABLE, output, re.IGNORECASE):
+        hints[UNREACHABLE] = _explain_offline(run, plan)
     if "--extra-index-url" in read_text(run.software / "indexes.txt"):
         # With several indexes, uv does not say that one has refused it.
         hints["was not found"] = (

@@ -62,6 +62,13 @@ def resolve_installed(pip: Pip, resolution: Resolution) -> None:
         _complete(pip, resolution, adds_missing=plan.platform != PLATFORM or bool(resolution.pip))
 
 
+def add_missing(pip: Pip, resolution: Resolution) -> None:
+    """Adds those of the user's packages that the project's file has not brought."""
+    present = set(map(package_name, pip.run("list", "--format=freeze").split()))
+    resolution.reproduced = [one["name"] for one in pip.tools.plan.packages if one["name"] not in present]
+    reproduce(pip, resolution.reproduced)
+
+
 def reproduce(pip: Pip, names: List[str]) -> None:
     """Installs these of the user's packages, and then the files that the CLI has sent. One failure names all."""
     packages = [package for package in pip.tools.plan.packages if package["name"] in names]

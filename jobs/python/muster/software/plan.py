@@ -1,6 +1,6 @@
 """The CLI's plan for a job's software. `RecipeSettings` in recipe.ts describes the fields."""
 
-from typing import Dict, List, NamedTuple
+from typing import Dict, List, NamedTuple, Optional
 
 from muster.encoding import Json, snake_case
 from muster.files import read_json
@@ -18,6 +18,11 @@ class Plan(NamedTuple):
     has_repository: bool
     files: List[str]
     tools: Json
+    details: List[str]
+    uses_machine: bool
+    host: str
+    names_environment: bool
+    locale_uses: List[str]
 
     root: str
     commands: List[str]
@@ -46,6 +51,7 @@ class Plan(NamedTuple):
     python_path: List[str]
     run_files: Dict[str, str]
     projects: List[Json]
+    existing: Optional[Json] = None
 
 
 def read_plan(run: Run) -> Plan:

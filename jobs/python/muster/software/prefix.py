@@ -13,7 +13,10 @@ SOURCE_SCRIPTS = 'for script; do source "$script" >/dev/null; done; exec /usr/bi
 def python_version(prefix: Path) -> Optional[str]:
     """Returns MAJOR.MINOR, without starting Python."""
     matches = (re.match(r"python-(\d+\.\d+)\.", path.name) for path in prefix.glob("conda-meta/python-[0-9]*"))
-    return next((match[1] for match in matches if match), None)
+    version = next((match[1] for match in matches if match), None)
+    if version is None and (prefix / "pyvenv.cfg").exists():
+        return next((path.name[len("python") :] for path in prefix.glob("lib/python[0-9].*")), None)
+    return version
 
 
 def site_packages(prefix: Path) -> Path:

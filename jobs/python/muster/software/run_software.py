@@ -9,9 +9,21 @@ from pathlib import Path
 from typing import List, Optional
 
 from muster.errors import ProgramFailure
-from muster.files import copy_entry, draft_of, list_folder, read_json, remove, write_file, write_json, write_link
+from muster.files import (
+    copy_entry,
+    draft_of,
+    is_below,
+    list_folder,
+    read_json,
+    real_path,
+    remove,
+    write_file,
+    write_json,
+    write_link,
+)
 from muster.manifest import generating_input
-from muster.programs import Argument, query, say
+from muster.programs import Argument, Variables, query, say
+from muster.software.existing import redirect_editables, write_launcher
 from muster.software.explain import abridge, raise_if_fatal
 from muster.software.pip import Pip
 from muster.software.prefix import python_version
@@ -20,6 +32,7 @@ from muster.software.r_packages import list_sent_libraries
 from muster.software.resolution import Resolution
 from muster.software.tools import Tools
 
+MAX_CHANGES = 8
 # Scripts often ask for the commit. That needs no stand-in, which takes much longer to start than git.
 GIT_SHORTCUT = """[[ $1 != rev-parse ]] || while read -r -u 9 git; do
   [[ $git == */software/first/git ]] || exec "$git" "$@" 9<&-
@@ -27,19 +40,32 @@ done 9<<<"$(type -ap git)"
 """
 
 
-def prepare_run(tools: Tools, prefix: Optional[Path], root: Path) -> None:
+def prepare_run(tools: Tools, prefix: Optional[Path], root: Path, env: Variables) -> None:
     run, plan = tools.run, tools.plan
     (run.software / "R").mkdir(exist_ok=True)
     _write_stand_ins(tools)
-    if prefix is None:
+    if plan.existing:
+        redirect_editables(plan.existing, root, env, run.software / "python")
+    elif prefix is None:
         _compare_system_python(tools)
+    else:
+        _complete_installation(tools, prefix, root)
+    if prefix is None:
         return
+    aliases = [Path(os.path.normpath(root / alias)) for alias in plan.aliases if run.settings.project_path]
+    if plan.platform or plan.existing or aliases or "conda" in plan.commands:
+        # On the user's own computer, a link in the job's copy may lead to her real environment.
+        own = [alias for alias in aliases if is_below(real_path(alias.parent), run.tree)]
+        for folder in [run.software / "venv", *own]:
+            _create_venv(tools, prefix, folder)
+    if run.settings.command:
+        _save_for_shells(tools)
+
+
+def _complete_installation(tools: Tools, prefix: Path, root: Path) -> None:
+    run, plan = tools.run, tools.plan
     resolution = Resolution(read_json(prefix / ".resolution"))
-    if resolution.changes:
-        lines = [line for change in resolution.changes for line in change.splitlines()]
-        say("\n  ".join([f"warning: the job's software differs from {plan.source}:", *lines]))
-    for note in resolution.notes:
-        say(note)
+    _report_differences(tools, resolution)
     is_shell = not run.settings.command
     if is_shell and root.name != plan.project and not (root / plan.source).exists():
         if resolution.projects or plan.projects or plan.is_package:
@@ -48,13 +74,18 @@ def prepare_run(tools: Tools, prefix: Optional[Path], root: Path) -> None:
         _install_projects(Pip(tools, prefix, root), root, resolution.projects)
     if not is_shell:
         install_python_check(run, prefix)
-    aliases = plan.aliases if run.settings.project_path else []
-    for folder in [run.software / "venv", *(Path(os.path.normpath(root / alias)) for alias in aliases)]:
-        if plan.platform or aliases or "conda" in plan.commands:
-            _create_venv(tools, prefix, folder)
     copy_entry(prefix / ".packages", run.folder / "packages.txt")
-    if not is_shell:
-        _save_for_shells(tools)
+
+
+def _report_differences(tools: Tools, resolution: Resolution) -> None:
+    """An installation reports all. Later runs repeat only that a package has another version than hers."""
+    changes = [line.rstrip(".") for change in resolution.changes for line in change.splitlines()]
+    has_other_versions = any(re.match(r"(?!python )\S+ \S+ instead of ", line) for line in changes)
+    if changes and (tools.has_installed or has_other_versions):
+        more = [f"and {len(changes) - MAX_CHANGES} more"] if len(changes) > MAX_CHANGES else []
+        say(f"The job's software differs from {tools.plan.source}: {'; '.join(changes[:MAX_CHANGES] + more)}.")
+    for note in resolution.notes if tools.has_installed else []:
+        say(note)
 
 
 def _write_stand_ins(tools: Tools) -> None:
@@ -111,7 +142,6 @@ def _install_projects(pip: Pip, root: Path, declared: List[str]) -> None:
 
     with generating_input(run):
         for project in built:
-            say(f"Building {project['name']}.")
             pip.variables = {"SETUPTOOLS_SCM_PRETEND_VERSION": project["version"]}
             install(*project["requirement"])
         if declared:
@@ -145,7 +175,11 @@ def _create_venv(tools: Tools, prefix: Path, folder: Path) -> None:
         path.name: path for base in (prefix, tools.run.software / "python") for path in list_folder(base / "bin")
     }
     for name, program in programs.items():
-        (folder / "bin" / name).symlink_to(program)
+        # Through a link from another folder, the Python of a virtual environment would not find its packages.
+        if tools.plan.existing and re.fullmatch(r"python[\d.]*t?", name):
+            write_launcher(folder / "bin" / name, [program])
+        else:
+            (folder / "bin" / name).symlink_to(program)
     activation = [
         f"export VIRTUAL_ENV={shlex.quote(str(folder))}",
         'export PATH="$VIRTUAL_ENV/bin:$PATH"',

@@ -23,6 +23,8 @@ class Tools:
         self.run = run
         self.plan = plan
         self.gpu: Optional[Gpu] = None
+        # Whether this process has installed the job's environment.
+        self.has_installed = False
         self.mirrors = read_mirrors()
         self.cache = Cache(
             cache,

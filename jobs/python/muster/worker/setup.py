@@ -99,7 +99,7 @@ def set_up(run: Run) -> Prepared:
     tools = open_tools(run, env)
     wrapper = activate_software(tools, root, env, given)
     download_buckets(tools, root)
-    apply_locale(run, env, given, is_container=bool(wrapper))
+    apply_locale(run, env, given, tools.plan.locale_uses, is_container=bool(wrapper))
     env.update(given)
     if not wrapper:
         add_libraries(run, env)

@@ -12,6 +12,7 @@ from muster.files import copy_tree, draft_of, remove, write_link
 from muster.private_folder import claim_private_folder
 from muster.run import Run
 from muster.software.activate import activate_software
+from muster.software.plan import read_plan
 from muster.worker.setup import open_tools
 
 
@@ -34,7 +35,8 @@ def print_activation(saved: Run) -> int:
     lines = [f"export {name}={shlex.quote(env[name])}" for name in changed]
     lines += [f"unset {name}" for name in os.environ if name.isidentifier() and name not in env]
     # The environment is not evicted while the shell lives.
-    lines.append('exec {muster_lock}<>"$CONDA_PREFIX.use"; flock --shared $muster_lock 2>/dev/null || true')
+    if not read_plan(run).existing:
+        lines.append('exec {muster_lock}<>"$CONDA_PREFIX.use"; flock --shared $muster_lock 2>/dev/null || true')
     sys.stdout.buffer.write(os.fsencode("\n".join(lines)))
     return 0
 

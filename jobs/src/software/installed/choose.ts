@@ -3,22 +3,13 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { formatFirst } from '@muster/protocol/format/count.ts'
 import { isEnvironment } from '../../laptop/project-files.ts'
-import type { Recipe } from '../recipe.ts'
+import type { Choice, Recipe } from '../recipe.ts'
 import { type InstalledEnvironment, readEnvironment } from './environment.ts'
 import { type FoundEnvironment, findEnvironment } from './find-environment.ts'
 import { findPythonName, isPythonPath, readDefaultPython } from './imports.ts'
 import { findLacking, type Listed, listNames, type ReadSource, readListed } from './listed.ts'
 import { readRLibrary, reproduceRLibrary } from './r-library.ts'
 import { type Reproduction, reproduceEnvironment, reproduceImports, withInherited } from './reproduce.ts'
-
-/** What a job's software is taken from. */
-export interface Choice {
-  readonly source?: string | undefined
-  /** The user's virtual or conda environment. */
-  readonly prefix?: string
-  /** Whether it reproduces what she has installed. */
-  readonly isInstalled?: boolean
-}
 
 /** The project's file, and what it lists. */
 interface ListingFile extends Listed {
@@ -40,6 +31,7 @@ export function selectsSiteSoftware({ scan }: Pick<Reproduction, 'scan'>): boole
 /**
  * Fills in the recipe from the Python and the R that the command would run on this computer.
  *
+ * @param synced - the environment that `uv run` would use unchanged
  * @returns undefined if there is none, or if it lacks a package that the file at `path` lists
  */
 export function chooseInstalled(
@@ -47,9 +39,20 @@ export function chooseInstalled(
   recipe: Recipe,
   path: string | undefined,
   read: ReadSource,
+  synced?: FoundEnvironment,
 ): Choice | undefined {
-  const found = findUsedEnvironment(job)
+  const found = synced ?? findUsedEnvironment(job)
   if (found === 'elsewhere') return undefined
+  return reproduceUsed(job, recipe, found, path, read)
+}
+
+function reproduceUsed(
+  job: Reproduction,
+  recipe: Recipe,
+  found: FoundEnvironment | undefined,
+  path: string | undefined,
+  read: ReadSource,
+): Choice | undefined {
   const file = path === undefined ? NO_FILE : { path, ...readListed(job, path, read) }
   const isForR = isRFile(path)
   const isOnlyR = runsR(job) && ((isForR && !found) || findPythonName(job, job.laptop) === undefined)
@@ -94,7 +97,7 @@ function chooseEnvironment(job: Reproduction, recipe: Recipe, found: FoundEnviro
 
 function chooseDefaultPython(job: Reproduction, recipe: Recipe, file: ListingFile): Choice | undefined {
   // These tools keep the project's environment elsewhere.
-  const isManaged = ['poetry', 'pipenv'].some((name) => job.scan.programs.has(name))
+  const isManaged = ['poetry', 'pipenv', 'pdm'].some((name) => job.scan.programs.has(name))
   if (file.path === undefined ? selectsSiteSoftware(job) : isManaged) return undefined
   const whole = readDefaultPython(job, job.laptop, job.isNotebook)
   if (whole === undefined || (file.hasUnnamed && !hasProject(job, whole))) return undefined
@@ -127,6 +130,6 @@ export function addOwnR(job: Reproduction, recipe: Recipe): string | undefined {
 function hasAll(recipe: Recipe, label: string, file: ListingFile, installed: readonly { readonly name: string }[]) {
   const lacking = findLacking(file, installed)
   if (lacking.length > 0)
-    recipe.notes.push(`Not using ${label}, which lacks ${formatFirst(lacking, 6)} of ${file.path}.`)
+    recipe.summary.push(`Not using ${label}, which lacks ${formatFirst(lacking, 6)} of ${file.path}.`)
   return lacking.length === 0
 }

@@ -1,5 +1,5 @@
 import { existsSync, statSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname, isAbsolute, join, relative } from 'node:path'
 import { parseJson } from '@muster/protocol/encoding/json.ts'
 import { followLinks, ifAccessible, pathBelow, pathsIn } from '@muster/runtime/workstation/inspect-file.ts'
 import { isSiteFolder, readRecord } from '../../laptop/gate.ts'
@@ -129,7 +129,9 @@ function readPythonPackage(location: string): readonly PythonPackage[] {
   if (!/^\w/.test(name) || !/^[\w.!+-]+$/.test(version)) return []
   const rows = Array.from(read('RECORD').matchAll(/^"?(.+?)"?,(?:sha256=)?([^,\n]*),\d*$/gm))
   const files = new Map(
-    rows.flatMap(([, path = '', hash = '']) => (path.endsWith('.pyc') ? [] : [[path, hash] as const])),
+    rows.flatMap(([, path = '', hash = '']) =>
+      path.endsWith('.pyc') ? [] : [[relativeToSite(dirname(location), path), hash] as const],
+    ),
   )
   const tops = Array.from(files.keys(), (path) => /^(\w+)(\/|\.py$|\.[^/]*so$)/.exec(path)?.[1] ?? []).flat()
   const requirements = [...valuesOf('Requires-Dist'), ...(read('requires.txt').split(/^\[/m)[0]?.split('\n') ?? [])]
@@ -154,6 +156,16 @@ function readPythonPackage(location: string): readonly PythonPackage[] {
       origin: tableAt(parseJson(read('direct_url.json'))),
     },
   ]
+}
+
+/**
+ * A RECORD may have absolute paths, as Poetry's has, or ones that leave site-packages and return, as through lib64.
+ * They may be spelled with a link, or date from before the environment was moved.
+ */
+function relativeToSite(site: string, path: string): string {
+  if (!isAbsolute(path) && !path.startsWith('../')) return path
+  const inner = /\/lib(?:64)?\/[^/]+\/(?:site|dist)-packages\/(.+)/.exec(path)?.[1]
+  return inner ?? (isAbsolute(path) ? relative(site, join(followLinks(dirname(path)), basename(path))) : path)
 }
 
 /** Returns the conda package that has installed a Python package, unless pip has replaced it since. */

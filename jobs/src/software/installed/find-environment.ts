@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
@@ -6,7 +7,7 @@ import { followLinks, pathBelow, pathsIn } from '@muster/runtime/workstation/ins
 import { readRecord } from '../../laptop/gate.ts'
 import { isEnvironment } from '../../laptop/project-files.ts'
 import { findProjectRoot, listCandidateRoots } from '../../laptop/project-root.ts'
-import type { Laptop, Project } from '../recipe.ts'
+import type { Choice, Laptop, Project } from '../recipe.ts'
 
 /** The environment that a command would use on this computer. */
 export interface FoundEnvironment {
@@ -33,6 +34,10 @@ const CONDA_HOMES = [
   'micromamba',
   '.local/share/mamba',
 ]
+const MANAGED = [
+  { program: 'poetry', file: '', folders: ['.cache/pypoetry/virtualenvs', 'Library/Caches/pypoetry/virtualenvs'] },
+  { program: 'pipenv', file: 'Pipfile', folders: ['.local/share/virtualenvs'] },
+] as const
 /** Where the job has a view of its environment. The braces make it valid in a Makefile too. */
 const IN_JOB = `\${MUSTER_RUN}/software/venv`
 
@@ -76,10 +81,12 @@ export function findEnvironment(project: Project, laptop: Laptop): FoundEnvironm
     .flatMap((path) => path || [])
     .filter(isOwn)
   if (named.length === 0 && names.some((name) => name !== 'base')) return 'elsewhere'
-  const [path] = [...named, ...active, ...listProjectEnvironments(laptop)]
+  const managed = findManaged(project, laptop)
+  const [path] = [...named, ...active, ...listProjectEnvironments(laptop), ...managed]
   if (path === undefined) return undefined
   const prefix = followLinks(path)
-  const isHers = [...active, ...registered].some((one) => followLinks(one) === prefix) || typed.includes(prefix)
+  const isHers =
+    [...active, ...registered, ...managed].some((one) => followLinks(one) === prefix) || typed.includes(prefix)
   const isInProject =
     listCandidateRoots(laptop).some((folder) => dirname(prefix) === folder) ||
     pathBelow(project.folder, prefix) !== undefined
@@ -89,6 +96,19 @@ export function findEnvironment(project: Project, laptop: Laptop): FoundEnvironm
     label: `your ${isInProject ? relative(project.folder, prefix) : name}`,
     isChosenByFolder: !isHers && !isInProject,
   }
+}
+
+/** By default, Poetry and Pipenv keep a project's environment in the home, with a hash of its path in the name. */
+function findManaged({ scan }: Project, laptop: Laptop): readonly string[] {
+  const found = MANAGED.filter(({ program }) => scan.programs.has(program)).flatMap(({ file, folders }) => {
+    const path = join(followLinks(findProjectRoot(laptop)), file)
+    const hash = createHash('sha256').update(path).digest('base64url').slice(0, 8)
+    return folders
+      .flatMap((folder) => pathsIn(join(laptop.home, folder)))
+      .filter((one) => basename(one).includes(`-${hash}`) && isEnvironment(one))
+  })
+  // With one for each version of Python, only the tool knows which is in use.
+  return found.length === 1 ? found : []
 }
 
 /** Lists the environments in the working folder and in the project's folders above it, the likeliest first. */
@@ -132,6 +152,12 @@ function prefixOf(laptop: Laptop, program: string): string | undefined {
   return basename(dirname(program)) === 'bin' ? expand(laptop, dirname(dirname(program))) : undefined
 }
 
+/** Whether the command needs an environment, and not only a Python on the PATH. */
+export function namesEnvironment({ scan }: Project): boolean {
+  const pattern = /\b(uv|poetry|pipenv|pdm|conda|mamba) +(run|activate)\b|(?<!\/usr)\/bin\/(activate|python)/
+  return scan.commands.some((text) => pattern.test(text))
+}
+
 /** How a job's command and scripts find its environment under the paths that it has on this computer. */
 export interface Redirections {
   readonly argv: readonly string[]
@@ -141,8 +167,12 @@ export interface Redirections {
   readonly rewrittenScripts: ReadonlyMap<string, string>
 }
 
-/** @param prefix - undefined if the software comes from a file, which then stands for any environment */
-export function redirectEnvironment(project: Project, laptop: Laptop, prefix: string | undefined): Redirections {
+/** Without a `prefix`, the software comes from a file or the system's Python, and stands for any environment. */
+export function redirectEnvironment(
+  project: Project,
+  laptop: Laptop,
+  { prefix, isInstalled = false }: Choice,
+): Redirections {
   const { folder, argv, scan } = project
   const isMeant = (path: string) =>
     isEnvironment(path) && (prefix === undefined || followLinks(path) === prefix || isCondaBase(path))
@@ -157,9 +187,16 @@ export function redirectEnvironment(project: Project, laptop: Laptop, prefix: st
   const rewriteCommands = (text: string) =>
     text.replaceAll(PREFIX_IN_TEXT, (path) => (isFixed(path) && isMeant(expand(laptop, path)) ? IN_JOB : path))
   const isProgram = (token: string) => isAbsolute(token) && isMeant(prefixOf(laptop, token) ?? '/')
+  const isDefaultPython = (program: string) =>
+    isInstalled &&
+    prefix === undefined &&
+    isAbsolute(program) &&
+    followLinks(program) === followLinks(findOnPath(laptop, 'python3') ?? '/')
   const rewritten = scan.scripts.flatMap(({ path, text, isShell }) => {
     const portable = text.replace(/^#! *(\S+)( ?)/, (line, program: string, space: string) =>
-      isProgram(program) ? `#!/usr/bin/env ${space && '-S '}${basename(program)}${space}` : line,
+      isProgram(program) || isDefaultPython(program)
+        ? `#!/usr/bin/env ${space && '-S '}${basename(program)}${space}`
+        : line,
     )
     const result = isShell ? rewriteCommands(portable) : portable
     return result === text ? [] : [[path, result] as const]

@@ -77,6 +77,13 @@ function readRPackages(project: ProjectOnLaptop, release: string, defaults: read
   return [...new Map(found.toReversed().map((one) => [one.title, one])).values()]
 }
 
+/** Lists the libraries in which renv keeps the project's packages for her R. */
+export function listRenvLibraries(project: ProjectOnLaptop): readonly string[] {
+  const hasRenv = existsSync(join(project.folder, project.subfolder ?? '', 'renv/library'))
+  const release = hasRenv ? readRLibrary(project)?.release : undefined
+  return release === undefined ? [] : listRenvFolders(project, release)
+}
+
 /** The project's .Rprofile puts these first. Newer versions of renv add a folder for the operating system. */
 function listRenvFolders({ folder, subfolder = '' }: ProjectOnLaptop, release: string): readonly string[] {
   const library = join(folder, subfolder, 'renv/library')
@@ -121,36 +128,25 @@ export function reproduceRLibrary(
   requirements: readonly string[],
 ): string {
   const { settings } = recipe
-  const { used, needed, required } = selectUsed(project, packages, requirements)
+  const usage = selectUsed(project, packages, requirements)
+  const { used, needed } = usage
   const isChosen = ({ location, isPortable }: RPackage) => isPortable && project.laptop.gate.consent.has(location)
   const { available = [], own = [] } = Object.groupBy(needed, (one) =>
     one.isPublic && !isChosen(one) ? 'available' : 'own',
   )
   const versions = new Map([['r-base', release], ...available.map(({ name, version }) => [name, version] as const)])
-  recipe.notes.push(
+  recipe.summary.push(
     `Using what this command can load from your R library: R ${release}, ${formatCount(needed.length, 'package')}.`,
   )
   // Such a package, like Rcpp or TMB, has headers because its users compile their own code.
   if (used.some(({ location }) => existsSync(join(location, 'include'))))
     recipe.notes.push("If R compiles code in the job, it uses conda-forge's compilers, and not yours.")
   sendCopies(project, recipe, own)
-  settings.rPackages = pin(available, required)
+  settings.rPackages = pin(available, usage)
 
   addPackages(recipe, versions)
-  const python = settings.pythons.length > 0 ? ['python=@PYTHON@', 'pip'] : []
-  const exact = settings.condaAttempts[0]?.specs ?? []
-  const pinned = ['r-base', ...used.map(({ name }) => name)]
-  // Conda knows nothing of what her own copies, or the packages that it lacks, depend on. So every name stays.
-  const direct = exact.map((spec) =>
-    spec.replace(/^([^=]*)=.*/, (whole, name) => (pinned.includes(name) ? whole : name)),
-  )
-  // Conda builds each version only for some releases of R, and its solver names only a few conflicts at a time.
-  const message = 'Not all of your versions are available. Trying any version of the packages that yours depend on.'
-  settings.condaAttempts = [
-    { message: '', specs: [...exact, ...python] },
-    ...(direct.join() !== exact.join() ? [{ message, specs: [...direct, ...python] }] : []),
-  ]
-  settings.versions = { ...settings.versions, ...Object.fromEntries(versions) }
+  const named = new Set(['r-base', ...used.map(({ name }) => name)])
+  settings.versions = { ...settings.versions, ...Object.fromEntries([...versions].filter(([name]) => named.has(name))) }
   // The worker names each package that conda lacks, with the option that sends her copy.
   settings.essential = ['r-base']
   return 'your R library'
@@ -180,14 +176,14 @@ export function addRPackagesBesideConda(
   }
   const packages = readRPackages(project, release, [...personal, library])
   if (packages.every(isFromConda)) return
-  const { needed, required } = selectUsed(project, packages, [])
+  const usage = selectUsed(project, packages, [])
   const { available = [], own = [] } = Object.groupBy(
-    needed.filter((one) => !isFromConda(one)),
+    usage.needed.filter((one) => !isFromConda(one)),
     // Her exact builds are installed without the solver, which could add to them. Another platform needs it anyway.
     ({ isPublic, isPortable }) => (isPublic && !isPortable ? 'available' : 'own'),
   )
   sendCopies(project, recipe, own)
-  settings.rPackages = pin(available, required)
+  settings.rPackages = pin(available, usage)
   const isReplaced = (spec: string) => available.some(({ name }) => spec.startsWith(`${name}=`))
   const added = available.map(({ name, version }) => `${name}=${version}`)
   settings.condaAttempts = settings.condaAttempts.map(({ message, specs }) => ({
@@ -213,15 +209,19 @@ function selectUsed(project: ProjectOnLaptop, packages: readonly RPackage[], req
       ({ one }) => (one.isPublic || one.isPortable ? one.requires : [...one.requires, ...one.headers]),
     ).map(({ one }) => one)
   const used = select(possible)
-  return { used, needed: withNeeded(used), required: withNeeded(select(loaded)) }
+  return { used, needed: withNeeded(used), required: withNeeded(select(loaded)), loaded }
 }
 
-function pin(packages: readonly RPackage[], required: readonly RPackage[]): readonly PinnedRPackage[] {
+function pin(
+  packages: readonly RPackage[],
+  { required, loaded }: ReturnType<typeof selectUsed>,
+): readonly PinnedRPackage[] {
   return packages.map((one) => ({
     name: one.name,
     title: one.title,
     location: one.isPortable ? one.location : '',
     isRequired: required.includes(one),
+    isLoaded: loaded.has(one.title),
   }))
 }
 

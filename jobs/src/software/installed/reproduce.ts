@@ -3,7 +3,7 @@ import { basename, dirname, join } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { followLinks, pathsIn } from '@muster/runtime/workstation/inspect-file.ts'
-import { badFile, type Laptop, type ProjectOnLaptop, type Recipe } from '../recipe.ts'
+import { badFile, type Laptop, listStandIns, type ProjectOnLaptop, type Recipe } from '../recipe.ts'
 import { addLibraryPath, addStoredVariables } from './activation.ts'
 import { addCondaPackages } from './conda-packages.ts'
 import {
@@ -108,9 +108,11 @@ function addEnvironment(job: Reproduction, recipe: Recipe, environment: Installe
   const { settings } = recipe
   const { python, conda, packages } = environment
   const count = conda.length + packages.filter((one) => findCondaOwner(environment, one) === undefined).length
-  recipe.notes.push(`${heading}: ${python === undefined ? '' : `Python ${python}, `}${formatCount(count, 'package')}.`)
+  recipe.summary.push(
+    `${heading}: ${python === undefined ? '' : `Python ${python}, `}${formatCount(count, 'package')}.`,
+  )
   settings.platform = conda.find(({ subdir }) => subdir.includes('-'))?.subdir ?? platformOf(job.laptop, environment)
-  settings.commands = ['uv', 'poetry', 'pipenv', ...(conda.length > 0 ? ['conda', 'mamba', 'micromamba'] : [])]
+  settings.commands = listStandIns(job, conda.length > 0)
   settings.loosening = 'patch'
   if (conda.length > 0) addCondaPackages(recipe, environment, job.hasGpus)
   else if (python !== undefined) {
