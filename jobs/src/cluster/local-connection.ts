@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { addAbortSignal, PassThrough, pipeline } from 'node:stream'
 import { aborted } from '@muster/runtime/async/aborted.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
-import { PORTABLE_RSYNC } from '@muster/runtime/workstation/platform.ts'
+import { portableRsyncOptions } from '@muster/runtime/workstation/platform.ts'
 import type { ComputerDeps } from '../deps.ts'
 import { readStore } from '../laptop/local-state.ts'
 import type { Connection } from './connection-types.ts'
@@ -77,7 +77,7 @@ export function openLocalConnection(deps: ComputerDeps, host: string): Connectio
     formatCommand: (command) => command,
     call: session.call,
     execute: inShell,
-    rsync: (args, request) => execute('rsync', [...PORTABLE_RSYNC, '-e', `sh -c '${LOGIN}'`, ...args], request),
+    rsync: (args, request) => execute('rsync', [...portableRsyncOptions(deps.environment), '-e', `sh -c '${LOGIN}'`, ...args], request),
     async session(command, signal) {
       const env = { ...childEnv, TERM: variables['TERM'] }
       await once(spawn('sh', ['-c', LOGIN, host, command], { env, stdio: 'inherit', signal }), 'exit')

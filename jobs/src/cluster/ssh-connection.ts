@@ -10,7 +10,7 @@ import { stretched } from '@muster/protocol/time/timeout-factor.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { explainHop, hasGateway, PROBE_OPTIONS } from '@muster/runtime/workstation/explain-hop.ts'
-import { PORTABLE_RSYNC } from '@muster/runtime/workstation/platform.ts'
+import { portableRsyncOptions } from '@muster/runtime/workstation/platform.ts'
 import { type KeptLoginOptions, keepLogin, type SharedLogin } from '@muster/runtime/workstation/shared-login.ts'
 import { readSshSettings, sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
 import { findWakeNotice, NO_REASON, parseSshFailure } from '@muster/runtime/workstation/ssh-failure.ts'
@@ -215,7 +215,7 @@ export async function openSshConnection(
       const paths = args.map((arg) => (arg.startsWith(`${host}:`) ? rsyncHost + arg.slice(host.length) : arg))
       await execute(
         'rsync',
-        [...PORTABLE_RSYNC, ...(session.isNoisy() ? SKIP_NOISE.options : []), '-e', shell, ...paths],
+        [...portableRsyncOptions(environment), ...(session.isNoisy() ? SKIP_NOISE.options : []), '-e', shell, ...paths],
         request,
       )
     },

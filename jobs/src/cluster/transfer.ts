@@ -28,7 +28,12 @@ export interface Transfer {
 /** Changes up to this size travel in a request, which saves starting rsync. */
 const INLINE_BYTES = 2 ** 18
 
-/** Runs rsync with a progress line, also across lost connections. @returns the bytes sent */
+/**
+ * Runs rsync with a progress line, also across lost connections.
+ *
+ * @returns the bytes sent
+ * @throws {CliError} job-failed - it has failed twice at the same byte, although the login works
+ */
 export async function transfer(
   deps: ComputerDeps,
   connection: Connection,
@@ -39,13 +44,16 @@ export async function transfer(
   const signal = AbortSignal.any([deps.signal, tooLarge.signal])
   let [finished, attempts] = [0, 0]
   let sent: number | undefined
+  const stalls = watchStalls(connection, signal)
 
   // Apple's rsync has no --info, so this adds up the progress of each file.
   function onLine(line: string): void {
     const [, total, current] = /^sent ([\d,.]+) bytes +received|^ *([\d,.]+) +\d+% /.exec(line) ?? []
     if (total !== undefined && attempts === 1) sent = Number(total.replaceAll(/\D/g, ''))
-    if (current === undefined) return
-    const bytes = finished + Number(current.replaceAll(/\D/g, ''))
+    if (current === undefined) return stalls.onFile(line)
+    const inFile = Number(current.replaceAll(/\D/g, ''))
+    stalls.onByte(inFile)
+    const bytes = finished + inFile
     if (/\(xfe?r#/.test(line)) finished = bytes
     if (bytes > maxBytes) tooLarge.abort(new CliError('job-failed', 'they are larger than the cluster has announced'))
     const whole = Math.max(bytes, expectedBytes)
@@ -54,9 +62,40 @@ export async function transfer(
 
   await reconnecting(deps, connection.host, () => {
     attempts += 1
-    return connection.rsync(['-v', '--progress', '--partial', ...args], { ...program, signal, onLine })
+    return connection.rsync(['-v', '--progress', '--partial', ...args], { ...program, signal, onLine }).catch(stalls.onFailure)
   })
   return sent ?? finished
+}
+
+/** rsync has the same exit codes for a lost connection and for a failure of its own, which every attempt would meet again. */
+function watchStalls(connection: Connection, signal: AbortSignal) {
+  const furthest = new Map<string, number>()
+  let file = ''
+  /** Whether the last attempt failed while the login worked, and nothing has advanced since. */
+  let isSuspect = false
+  return {
+    onFile(line: string): void {
+      if (line !== '') file = line
+    },
+    onByte(position: number): void {
+      if (position <= (furthest.get(file) ?? -1)) return
+      furthest.set(file, position)
+      isSuspect = false
+    },
+    async onFailure(cause: unknown): Promise<never> {
+      if (!(cause instanceof CliError && cause.code === 'cluster-unreachable')) throw cause
+      const wasSuspect = isSuspect
+      isSuspect = false
+      await connection.execute('true', { signal })
+      isSuspect = true
+      if (!wasSuspect) throw cause
+      const reason = cause.message.replace(`Cannot reach ${connection.host}: `, '')
+      throw new CliError('job-failed', `rsync fails at the same byte each time, although the login works: ${reason}`, {
+        cause,
+        hint: `Update rsync, here or on ${connection.host}, and try again.`,
+      })
+    },
+  }
 }
 
 /** Local files, and their copy on the cluster. */

@@ -92,10 +92,13 @@ export function installHint({ platform }: Pick<Computer, 'platform'>, program: '
 }
 
 /**
- * rsync options that rsync 3, and the rsync 2.6.9 and openrsync of macOS, all have: modes, times and
- * compression. These disagree on how to quote a remote path, so remote paths must need no quoting.
+ * Returns rsync options that rsync 3, and the rsync 2.6.9 and openrsync of macOS, all have. These disagree on how to quote
+ * a remote path, so remote paths must need no quoting.
  */
-export const PORTABLE_RSYNC = ['-p', '-t', '-z'] as const
+export function portableRsyncOptions({ platform }: Pick<Computer, 'platform'>): readonly string[] {
+  // With the old compression of Apple's rsync, an rsync before 3.5 cannot resume a file of more than 1 GiB.
+  return platform === 'macos' ? ['-p', '-t'] : ['-p', '-t', '-z']
+}
 
 /** Returns the command that opens a URL or a file, or undefined if there is no desktop. */
 export function browserCommand(
