@@ -77,7 +77,8 @@ export function openLocalConnection(deps: ComputerDeps, host: string): Connectio
     formatCommand: (command) => command,
     call: session.call,
     execute: inShell,
-    rsync: (args, request) => execute('rsync', [...portableRsyncOptions(deps.environment), '-e', `sh -c '${LOGIN}'`, ...args], request),
+    rsync: (args, request) =>
+      execute('rsync', [...portableRsyncOptions(deps.environment), '-e', `sh -c '${LOGIN}'`, ...args], request),
     async session(command, signal) {
       const env = { ...childEnv, TERM: variables['TERM'] }
       await once(spawn('sh', ['-c', LOGIN, host, command], { env, stdio: 'inherit', signal }), 'exit')

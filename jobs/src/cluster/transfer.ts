@@ -50,7 +50,10 @@ export async function transfer(
   function onLine(line: string): void {
     const [, total, current] = /^sent ([\d,.]+) bytes +received|^ *([\d,.]+) +\d+% /.exec(line) ?? []
     if (total !== undefined && attempts === 1) sent = Number(total.replaceAll(/\D/g, ''))
-    if (current === undefined) return stalls.onFile(line)
+    if (current === undefined) {
+      stalls.onFile(line)
+      return
+    }
     const inFile = Number(current.replaceAll(/\D/g, ''))
     stalls.onByte(inFile)
     const bytes = finished + inFile
@@ -62,7 +65,9 @@ export async function transfer(
 
   await reconnecting(deps, connection.host, () => {
     attempts += 1
-    return connection.rsync(['-v', '--progress', '--partial', ...args], { ...program, signal, onLine }).catch(stalls.onFailure)
+    return connection
+      .rsync(['-v', '--progress', '--partial', ...args], { ...program, signal, onLine })
+      .catch(stalls.onFailure)
   })
   return sent ?? finished
 }

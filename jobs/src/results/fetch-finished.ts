@@ -1,13 +1,14 @@
 import { existsSync } from 'node:fs'
 import { HOUR_MS } from '@muster/protocol/time/units.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { isLocked } from '@muster/runtime/workstation/file-lock.ts'
 import { pathBelow } from '@muster/runtime/workstation/inspect-file.ts'
 import { listHosts, openConnection } from '../cluster/connection.ts'
 import type { Connection } from '../cluster/connection-types.ts'
 import { endOf, type JobStatus, sanitizeStatus } from '../cluster/job-status.ts'
 import type { ResultOf } from '../cluster/requests.ts'
 import type { JobsDeps } from '../deps.ts'
-import { readUpload } from '../laptop/local-state.ts'
+import { projectOf, readUpload, statePath } from '../laptop/local-state.ts'
 import { identify } from '../laptop/project-state.ts'
 import { listUnfetched, readUnfetched, reportLost, type Unfetched, updateUnfetched } from '../laptop/unfetched.ts'
 import { type FetchOptions, fetchResults } from './fetch-results.ts'
@@ -150,6 +151,8 @@ async function fetchOne(
 ): Promise<readonly string[] | undefined> {
   try {
     if (status === null) throw await reportLost(deps, name, job)
+    if (isLocked(statePath(deps, projectOf(deps, name))))
+      deps.terminal.note(`Waiting for another command that is fetching job ${job}…`)
     const heading = `Job ${job} ${endOf(status)?.message}`
     const { accept, allowWrite, yes } = answers
     const options = { accept, allowWrite, yes, heading }

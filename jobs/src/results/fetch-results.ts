@@ -123,7 +123,10 @@ export async function fetchResults(
     const hint = `The results are still on the cluster. To fetch them, run: ${command}`
     if (signal.aborted) terminal.warn(hint)
     if (signal.aborted || !(cause instanceof CliError || systemCode(cause) !== undefined)) throw cause
-    throw new CliError('job-failed', `Cannot fetch the results: ${messageOf(cause)}`, { cause, hint: [cause instanceof CliError && cause.hint, hint].filter(Boolean).join(' ') })
+    throw new CliError('job-failed', `Cannot fetch the results: ${messageOf(cause)}`, {
+      cause,
+      hint: [cause instanceof CliError && cause.hint, hint].filter(Boolean).join(' '),
+    })
   })
   if (outcome instanceof CliError) throw outcome
   return outcome

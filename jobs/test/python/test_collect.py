@@ -6,6 +6,7 @@ import pytest
 from trees import read_tree, write_tree
 
 from muster.files import remove
+from muster.login.results import list_ended
 from muster.manifest import generating_input, record_exit, record_start
 
 INPUT = {"a": "input", "b": "input"}
@@ -259,3 +260,36 @@ def test_a_purged_result_of_a_task_is_a_loss(project):
 def test_the_results_of_repeated_tasks_join_those_of_the_first_job(project):
     run = end_sweep(project, [0, 0], ["t1/out", "t2/out"], {"first-job": "5"})
     assert set(kinds(project, run)) == {"job-5/t1/out", "job-5/t2/out"}
+
+
+@pytest.mark.parametrize(("inherited", "contested"), [("[]", ["a"]), ('["a"]', []), ('["a", "/a"]', ["a"])])
+def test_a_file_that_an_earlier_attempt_has_brought_is_not_hers(project, inherited, contested):
+    run = project.start(INPUT, taskCount=2)
+    written = {f"tasks/{task}/{name}": text for task in ("t1", "t2") for name, text in [("a", task), ("b", "input")]}
+    write_tree(run.folder, {**written, "inherited": inherited})
+    project.end(run)
+    assert project.collect(run)[1]["contested"] == contested
+
+
+@pytest.mark.parametrize(
+    ("path", "commits"), [(".git/refs/heads/main", [".git"]), (".git/FETCH_HEAD", []), ("lib/.git/refs/heads/a", [])]
+)
+def test_only_a_commit_in_her_own_repository_is_missed(project, path, commits):
+    run = project.start({}, added={".git/HEAD": "ref: refs/heads/main"})
+    write_tree(run.files, {path: "new"})
+    project.finish(run)
+    assert project.collect(run)[1]["commits"] == commits
+
+
+def test_one_query_covers_all_queued_runs(project, cluster):
+    names = ["1", "2", "3"]
+    project.upload({})
+    runs = [project.add_run(name) for name in names]
+    cluster.prints("squeue", {"--user": "".join(f"{run.job}|PENDING||{run.folder}\n" for run in runs)})
+    project.end(runs[0])
+    before = len(cluster.calls("squeue"))
+    assert list_ended(cluster.request(), [*names, "4"]) == [
+        {"name": "4", "status": None},
+        {"name": "1", "status": {"state": "COMPLETED"}},
+    ]
+    assert len(cluster.calls("squeue")) == before + 1

@@ -6,7 +6,7 @@ import re
 import stat
 from collections import Counter
 from pathlib import Path
-from typing import Collection, Dict, List, Optional, Set
+from typing import Collection, Dict, List, Optional, Set, Tuple
 
 from muster.encoding import escape_path
 from muster.files import is_below, is_folder, list_folder, read_json, read_text, walk, write_json
@@ -165,25 +165,33 @@ class Changes:
         for task, name, is_subfolder in listed:
             if is_subfolder or _is_git_cache(name):
                 continue
-            # What an earlier attempt has brought is not hers. A leading slash tells the next attempt what was.
-            is_hers = name.lower() not in inherited or f"/{name.lower()}" in inherited
-            is_hers = is_hers and f"{self._project}/{name}" in manifest and self._find_withheld_folder(name) is None
-            if is_hers:
-                taken.add(f"/{name.lower()}")
             collides = writers[(self._find_withheld_folder(name) or name).lower()] > 1
             if not collides:
                 self._add(name, task / name)
             else:
                 self.collisions.add(escape_path(self._find_withheld_folder(name) or name))
-                if is_hers and not _is_same(task / name, run.files / name):
-                    self.contested.add(escape_path(name))
             if collides or (may_collide and task.name in completed):
                 self._add(f"{self.own_folder}/{task.name}/{name}", task / name)
             if collides or task.name in completed:
                 taken.add(name.lower())
             elif has_ended and name in self.sources:
                 self.unfinished.append(escape_path(name))
+        # A leading slash tells the next attempt which paths were hers before this one.
+        taken.update(f"/{name.lower()}" for name in self._find_contested(listed, manifest, inherited))
         write_json(run.folder / "taken", sorted(taken))
+
+    def _find_contested(self, listed: List[Tuple[Path, str, bool]], manifest: Stamps, inherited: Set[str]) -> Set[str]:
+        """Returns the user's files that tasks have written. What an earlier attempt has brought is not hers."""
+        hers = set()
+        for task, name, is_subfolder in listed:
+            is_given = f"{self._project}/{name}" in manifest
+            is_result = name.lower() in inherited and f"/{name.lower()}" not in inherited
+            if is_subfolder or is_result or not is_given or self._find_withheld_folder(name):
+                continue
+            hers.add(name)
+            if escape_path(name) in self.collisions and not _is_same(task / name, self._run.files / name):
+                self.contested.add(escape_path(name))
+        return hers
 
     def _find_lost_results_of_tasks(self) -> None:
         folder = self._run.folder
