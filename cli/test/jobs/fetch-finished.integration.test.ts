@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { openConnection } from '@muster/jobs/cluster/connection.ts'
 import type { Connection } from '@muster/jobs/cluster/connection-types.ts'
 import { listUnfetched, updateUnfetched } from '@muster/jobs/laptop/unfetched.ts'
-import { type Answers, fetchFinished } from '@muster/jobs/results/fetch-finished.ts'
+import { type Consents, fetchFinished } from '@muster/jobs/results/fetch-finished.ts'
 import { describe, expect, type TestOptions, test } from 'vitest'
 import { jobsDeps } from '../../src/jobs-deps.ts'
 import { createCluster } from './cluster.ts'
@@ -21,14 +21,14 @@ function createProject() {
     list: () => readdirSync(join(root, 'local')).toSorted(),
     start: (job: number) => execFileSync('bash', [join(root, `cluster/queue/${job}`)]),
     /** Does what a run does first. */
-    async fetch(answers: Answers = {}) {
+    async fetch(consents: Consents = {}) {
       await using connection = await openConnection(deps, 'lab', { isForeign: true })
       const requests: string[] = []
       const call: Connection['call'] = (method, ...rest) => {
         requests.push(method)
         return connection.call(method, ...rest)
       }
-      return { waiting: await fetchFinished(deps, { ...connection, call }, join(root, 'local'), answers), requests }
+      return { waiting: await fetchFinished(deps, { ...connection, call }, join(root, 'local'), consents), requests }
     },
   }
 }

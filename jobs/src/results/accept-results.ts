@@ -70,7 +70,7 @@ interface Review {
 const MANY_DELETIONS = { fileCount: 100, bytes: 100e6 } as const
 const MAX_NAMED = 8
 /** Beyond this many, a question counts the results in each top folder. */
-const MAX_ASKED = 20
+const MAX_PROMPTED = 20
 
 /**
  * Applies a job's changes to the user's folders, as far as the policy or she herself allows. After an interruption at any
@@ -109,11 +109,11 @@ async function review(deps: JobsDeps, delivery: Delivery, { accept }: Approvals)
   const forbidden = new Set<string>()
   const placeholders = new Set<string>()
   const isForbidden = (path: string) => withParents(path).some((one) => forbidden.has(one))
-  function askOnce(path: string, covering: string): void {
+  function promptOnce(path: string, covering: string): void {
     if (prompts.has(covering)) return
     // --accept may name only a part of the folder that she would be asked about.
-    const asked = accept.some((named) => pathBelow(named, join(folder, path)) !== undefined) ? path : covering
-    prompts.set(asked, { path: asked })
+    const prompted = accept.some((named) => pathBelow(named, join(folder, path)) !== undefined) ? path : covering
+    prompts.set(prompted, { path: prompted })
   }
   for (const path of all) {
     if (isForbidden(path)) continue
@@ -122,7 +122,7 @@ async function review(deps: JobsDeps, delivery: Delivery, { accept }: Approvals)
     else if (verdict.kind === 'placeholder') placeholders.add(path)
     else if (verdict.kind === 'arrives' || (await changesNothing(delivery, path))) continue
     else if (verdict.kind === 'ask-always') prompts.set(path, { path, reason: verdict.reason })
-    else if (!withParents(path).some((one) => remembered.has(one))) askOnce(path, verdict.path)
+    else if (!withParents(path).some((one) => remembered.has(one))) promptOnce(path, verdict.path)
   }
   for (const path of forbidden.union(placeholders)) rmSync(join(download, path), { recursive: true })
   const dropped = {
@@ -187,7 +187,7 @@ async function promptForAcceptance(deps: JobsDeps, reviews: readonly Review[], {
   const names = open.flatMap(({ name, reason }) => (reason === undefined ? name : []))
   const lines = [
     ...open.flatMap(({ name, reason }) => (reason === undefined ? [] : `${name} (${reason})`)),
-    ...(names.length > MAX_ASKED ? countByFolder(names) : names),
+    ...(names.length > MAX_PROMPTED ? countByFolder(names) : names),
   ].map((line) => printable(line))
   deps.terminal.report(['These results could configure or run something on this computer:', ...lines].join('\n  '), {
     needsAcceptance: open.map(({ name }) => name),

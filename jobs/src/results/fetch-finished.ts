@@ -27,7 +27,7 @@ export interface WaitingResults {
 }
 
 /** The options of the new run that also answer the questions about earlier results. */
-export type Answers = Pick<FetchOptions, 'accept' | 'allowWrite' | 'yes'>
+export type Consents = Pick<FetchOptions, 'accept' | 'allowWrite' | 'yes'>
 
 type Lacking = Pick<WaitingResults, 'paths' | 'options'>
 
@@ -50,10 +50,10 @@ export async function fetchFinished(
   deps: JobsDeps,
   connection: Connection,
   root: string,
-  answers: Answers = {},
+  consents: Consents = {},
 ): Promise<readonly WaitingResults[]> {
   const records = (await listUnfetched(deps)).filter((record) => !record.isLost && mayBelongTo(root, record))
-  const due = records.filter((record) => isDue(deps, record, answers))
+  const due = records.filter((record) => isDue(deps, record, consents))
   const ended = new Map<string, EndedRun>()
   await using others = new AsyncDisposableStack()
   for (const [host, group] of Map.groupBy(due, (record) => record.host)) {
@@ -64,7 +64,7 @@ export async function fetchFinished(
   }
   const waiting: WaitingResults[] = []
   for (const { run, host, job } of records) {
-    const lacking = await settle(deps, root, run, ended.get(run), answers)
+    const lacking = await settle(deps, root, run, ended.get(run), consents)
     if (lacking !== undefined) waiting.push({ run, host, job, ...lacking })
   }
   return waiting
@@ -76,14 +76,14 @@ async function settle(
   root: string,
   run: string,
   ended: EndedRun | undefined,
-  answers: Answers,
+  consents: Consents,
 ): Promise<Lacking | undefined> {
   // Another command may have fetched it meanwhile.
   const record = await readUnfetched(deps, run)
   const known = findWaiting(record) ?? (isUnchecked(deps, record) ? { paths: [], options: [] } : undefined)
   if (record === undefined || (ended ?? known) === undefined || !(await belongsTo(deps, root, record))) return undefined
   if (ended === undefined) return known
-  const paths = await fetchOne(deps, record, ended, answers)
+  const paths = await fetchOne(deps, record, ended, consents)
   return findWaiting(await readUnfetched(deps, run)) ?? (paths && { paths, options: [] })
 }
 
@@ -114,7 +114,7 @@ function isUnchecked({ clock }: JobsDeps, record: Unfetched | undefined): boolea
 }
 
 /** Results that wait are fetched again only if this run can bring a new answer. */
-function isDue({ terminal }: JobsDeps, record: Unfetched, { accept = [], allowWrite = [], yes }: Answers): boolean {
+function isDue({ terminal }: JobsDeps, record: Unfetched, { accept = [], allowWrite = [], yes }: Consents): boolean {
   const options = findWaiting(record)?.options
   if (options === undefined || (terminal.isInteractive && !record.isDeclined)) return true
   const given = { '--accept': accept.length > 0, '--allow-write': allowWrite.length > 0, '--yes': yes === true }
@@ -147,14 +147,14 @@ async function fetchOne(
   deps: JobsDeps,
   { run: name, job }: Unfetched,
   { connection, status }: EndedRun,
-  answers: Answers,
+  consents: Consents,
 ): Promise<readonly string[] | undefined> {
   try {
     if (status === null) throw await reportLost(deps, name, job)
     if (isLocked(statePath(deps, projectOf(deps, name))))
       deps.terminal.note(`Waiting for another command that is fetching job ${job}…`)
     const heading = `Job ${job} ${endOf(status)?.message}`
-    const { accept, allowWrite, yes } = answers
+    const { accept, allowWrite, yes } = consents
     const options = { accept, allowWrite, yes, heading }
     const { problems } = await fetchResults(deps, connection, { name, job, hasFiles: true }, status, options)
     for (const problem of problems) deps.terminal.warn(formatWarning(problem))

@@ -219,8 +219,8 @@ async function settle(
 /** Tells whether what still waits does so because she has said no. A prompt that was cut off is no answer. */
 function watchPrompts({ deps, accept, allowWrite, yes }: Fetch, unfetched: Unfetched | undefined) {
   const { terminal } = deps
-  const hasNewAnswer = (accept ?? allowWrite ?? yes) !== undefined
-  let isDeclined = terminal.isInteractive || (unfetched?.isDeclined === true && !hasNewAnswer)
+  const hasNewConsent = (accept ?? allowWrite ?? yes) !== undefined
+  let isDeclined = terminal.isInteractive || (unfetched?.isDeclined === true && !hasNewConsent)
   const watched = (message: string, signal: AbortSignal) =>
     terminal.confirm(message, signal).catch((error: unknown) => {
       isDeclined = false
