@@ -15,7 +15,7 @@ const LIMITS = {
 }
 
 /** Options that only answer a prompt. Each refusal names its own, so nobody has to learn them. */
-const CONSENTS = /^--(yes|force|accept(-.*)?|allow-(write|direct)|delete-data|revoke-access|copy-credentials)$/
+const CONSENTS = /^--(yes|without|force|accept(-.*)?|allow-(write|direct)|delete-data|revoke-access|copy-credentials)$/
 
 function optionsByCommand(command: Command): readonly (readonly Option[])[] {
   return [

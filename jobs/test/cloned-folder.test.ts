@@ -40,7 +40,7 @@ test.each<Folder>([
   { files: { '../envs/gpu.txt': `-r ${NOTES}` }, flags: { software: '../envs/gpu.txt' } },
   { links: { 'seeds.txt': NOTES }, flags: { valuesFrom: 'seeds.txt' } },
 ])('a folder cannot send a file that is not uploaded: %j', async (folder) => {
-  await expect(plan(folder)).rejects.toThrow(/not among the uploaded files|from outside the project/)
+  await expect(plan(folder)).rejects.toThrow(/not among the uploaded files|would lack/)
 })
 
 test('consent moves with a folder, and another one at its path has none', async () => {
@@ -54,14 +54,14 @@ test('consent moves with a folder, and another one at its path has none', async 
   await planIn('local', { allow: [NOTES] })
   renameSync(join(root, 'local'), join(root, 'moved'))
   mkdirSync(join(root, 'local'))
-  await expect(planIn('local')).rejects.toThrow('from outside the project')
+  await expect(planIn('local')).rejects.toThrow('outside the project')
   await planIn('moved')
   mkdirSync(join(root, 'moved/.git'))
-  await expect(planIn('moved')).rejects.toThrow('from outside the project')
+  await expect(planIn('moved')).rejects.toThrow('outside the project')
 })
 
 test('a script that links outside needs consent', async () => {
-  await expect(plan({ links: { 'job.sh': NOTES } })).rejects.toThrow('from outside the project')
+  await expect(plan({ links: { 'job.sh': NOTES } })).rejects.toThrow('outside the project')
 })
 
 test.each<Folder>([

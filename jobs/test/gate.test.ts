@@ -17,11 +17,11 @@ const SITE = 'env/lib/python3.13/site-packages'
 
 /** A project in `local/`, beside a folder that no job may see. */
 async function start(files: Readonly<Record<string, string>>, links: Readonly<Record<string, string>> = {}) {
-  const { root, deps, input, write } = createLaptop()
+  const { root, deps, write } = createLaptop()
   const at = (path: string) => join(realpathSync(root), path)
   write({ 'private/diary': 'dear diary', ...files })
   for (const [path, target] of Object.entries(links)) symlinkSync(at(target), at(path))
-  return { at, deps, input, gate: await openGate(deps, 'lab', at('local'), {}) }
+  return { at, deps, gate: await openGate(deps, 'lab', at('local'), {}) }
 }
 
 test("only an environment's own folders count as its packages and commands", async () => {
@@ -102,22 +102,18 @@ test("an environment's records lead to no other file", async () => {
   expect(hashInstalled(at('env'), at('private/diary'))).toBe(hashInstalled(at('env'), at('env/missing')))
 })
 
-test('consent needs a yes, and covers only what she was asked about', async () => {
-  const { at, gate, input } = await start({})
-  const require = (path: string, reply: string) => {
-    input.write(`${reply}\n`)
-    return gate.consent.require([{ real: at(path), reason: 'a link' }])
-  }
-  await expect(require('data', 'n')).rejects.toThrow('No job was started')
-  await require('data', 'y')
-  await expect(require('private', 'n')).rejects.toThrow('No job was started')
-  expect(['data', 'data/below', 'private'].map(at).map(gate.consent.has)).toEqual([true, false, false])
+test('consent covers only what she was asked about', async () => {
+  const { at, gate } = await start({})
+  const paths = ['data', 'data/below', 'private'].map((path) => ({ real: at(path), reason: 'a link' }))
+  expect(gate.consent.request(paths)).toEqual([])
+  await gate.lacks[0]?.decide(true)
+  expect(gate.consent.request(paths)).toEqual(paths.slice(0, 2))
+  expect(paths.map(({ real }) => gate.consent.has(real))).toEqual([true, false, false])
 })
 
 test('neither a yes nor --allow gives consent for the whole home', async () => {
-  const { at, deps, gate, input } = await start({})
-  input.write('y\n')
-  await expect(gate.consent.require([{ real: at(''), reason: 'a link' }])).rejects.toThrow('whole home')
+  const { at, deps, gate } = await start({})
+  expect(() => gate.consent.request([{ real: at(''), reason: 'a link' }])).toThrow('whole home')
   await expect(openGate(deps, 'lab', at('local'), { allow: ['..'] })).rejects.toThrow('whole home')
 })
 

@@ -49,7 +49,9 @@ export function createLaptop<Deps extends JobsDeps = JobsDeps>(
       }
     },
     upload: async (allowed: readonly string[] = []) =>
-      listProjectFiles(folder, await openCredentialFinder(deps), allowed),
+      listProjectFiles(folder, await openCredentialFinder(deps), {}, (_, credentials) =>
+        credentials.filter((path) => !allowed.includes(join(folder, path))),
+      ),
     /** Applies `job/` and the job's deletions to the project. The user answers only if `reply` is given. */
     async merge({ stamps, versions }: ProjectFiles, { reply, deleted = [], ...approvals }: MergeOptions = {}) {
       const [download, backup, trash] = [join(root, 'job'), join(root, 'replaced'), join(root, 'deleted')]

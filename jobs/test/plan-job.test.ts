@@ -6,6 +6,7 @@ import { explainFileFailure } from '../src/results/explain-files.ts'
 import { memoryHint } from '../src/results/summary.ts'
 import { planJob, type SubmitFlags } from '../src/submit/plan-job.ts'
 import { createLaptop } from './laptop.ts'
+import { createProject } from './planning.ts'
 
 function setUp(files: readonly string[] = []) {
   const laptop = createLaptop({ HF_TOKEN: 'hush' })
@@ -74,16 +75,19 @@ test.each<[SubmitFlags, string]>([
   [{ env: ['UNSET'] }, 'is not set'],
   [{ secret: ['KEY=hush'] }, 'only a name'],
 ])('%j is refused', async (flags, message) => {
-  await expect(setUp(['big/a', 'local/big/a', 'local/clouds.yaml']).plan(flags)).rejects.toThrow(message)
+  await expect(
+    setUp(['big/a', 'local/big/a', 'local/clouds.yaml']).plan({ ...flags, without: ['clouds.yaml'] }),
+  ).rejects.toThrow(message)
 })
 
 test('data replaces a link to it, and its credentials stay here', async () => {
-  const { plan, root, printed } = setUp(['big/a', 'big/clouds.yaml', '.aws/config'])
+  const { plan, root, input: keyboard, printed } = setUp(['big/a', 'big/clouds.yaml', '.aws/config'])
   symlinkSync(join(root, 'big'), join(root, 'local/data'))
+  keyboard.write('n\n')
   const { input, argv } = await plan({ data: ['data', '../.aws'], allow: ['../big'] }, ['cat', join(root, 'big/a')])
   expect(input?.files.stamps.size).toBe(0)
   expect(input?.datasets.map(({ files }) => [...files.stamps.keys()])).toEqual([['a'], []])
-  expect(printed()).toMatch(/not copied: data\/clouds.yaml, .aws\/config/)
+  expect(printed()).toMatch(/big\/clouds.yaml .*\.aws\/config /s)
   expect(argv).toEqual(['cat', 'data/a'])
 })
 
@@ -110,13 +114,6 @@ test.each([['sh', '-c', 'make && mpirun ./a'], ['make']])(
   },
 )
 
-test('a variable that a script reads, and that only the laptop has, is named', async () => {
-  const { write, plan, printed } = setUp()
-  write({ 'local/fit.py': 'os.environ.get("HF_TOKEN"), os.getenv("UNSET")' })
-  await plan({ software: 'none' }, ['python', 'fit.py'])
-  expect(printed()).toMatch(/may read HF_TOKEN, but.*--secret HF_TOKEN/s)
-})
-
 test('hints fit the cluster', () => {
   const workers = [{ cpus: 2, memoryMiB: 850, gpus: 0, gpuModel: undefined }]
   const after = (memoryMiB: number) =>
@@ -142,7 +139,7 @@ test.each([
 
 test('a job inherits the numbers that its modules read, but nothing that could be a secret', async () => {
   const variables = { SEED: '7', MODE: 'fast', CARD_PIN: '1234', OMP_NUM_THREADS: '16' }
-  const { deps, write, printed } = createLaptop({ ...variables, UNUSED: '1', PYTHONHASHSEED: '0' })
+  const { deps, write, input, printed } = createLaptop({ ...variables, UNUSED: '1', PYTHONHASHSEED: '0' })
   write({
     'local/src/sim/__main__.py': 'from .core import (\n  grid,\n  model as m,\n)',
     'local/src/sim/core/model.py': 'from ..settings import *',
@@ -151,9 +148,10 @@ test('a job inherits the numbers that its modules read, but nothing that could b
       .join('\n'),
     'local/other.py': 'os.environ["UNUSED"]',
   })
+  input.write('n\n')
   const plan = await planJob(deps, 'lab', { argv: ['python', '-m', 'sim'], flags: { software: 'none' } })
   expect(Object.fromEntries(plan.variables.plain)).toEqual({ SEED: '7', PYTHONHASHSEED: '0' })
-  expect(printed()).toContain('may read MODE, CARD_PIN, but')
+  expect(printed()).toMatch(/1 {2}MODE .*2 {2}CARD_PIN /s)
 })
 
 test.each([
@@ -194,11 +192,7 @@ test.each([
   [{ LANG: 'hush-hush', LC_ALL: 'en_US.hush', LC_OTHER: 'C', TZ: 'Hush/Hush' }, ''],
   [{ TZ: '' }, 'TZ=UTC'],
 ])('of %j, a job gets only the names of locales and time zones', async (variables, expected) => {
-  const { deps } = createLaptop(variables)
-  const notes: string[] = []
-  const terminal = { ...deps.terminal, note: (text: string) => void notes.push(text) }
-  const { locale } = await planJob({ ...deps, terminal }, 'lab', { argv: ['date'], flags: {} })
-  const pairs = Array.from(locale, (pair) => pair.join('='))
-  expect(pairs.join(' ')).toBe(expected)
-  for (const pair of pairs) expect(notes.join()).toContain(pair)
+  const { locale, printed } = await createProject({}, variables).plan({}, { replies: ['n'] })
+  expect(Array.from(locale, (pair) => pair.join('=')).join(' ')).toBe(expected)
+  expect(printed.includes('no known locale')).toBe(expected === '')
 })

@@ -1,16 +1,13 @@
 import { describe, expect, test } from 'vitest'
-import {
-  inheritVariables,
-  readVariables,
-  recordVariables,
-  requireUnrecorded,
-  warnAboutAssignments,
-} from '../src/laptop/variables.ts'
+import { readVariables, recordVariables, requireUnrecorded, warnAboutAssignments } from '../src/laptop/variables.ts'
 import { planJob, type SubmitFlags } from '../src/submit/plan-job.ts'
 import { createLaptop } from './laptop.ts'
+import { createProject } from './planning.ts'
 
 const SHELL = { SEED: '7', CODE: '1234', NOTE: 'text' }
 const read = (flags: Parameters<typeof readVariables>[1]) => readVariables(createLaptop(SHELL).deps, flags, new Map())
+const planScript = (script: string, flags: SubmitFlags = {}, shell: NodeJS.ProcessEnv = SHELL) =>
+  createProject({ job: script }, shell).plan(flags, { argv: ['sh', 'job'], replies: ['n'] })
 
 test('only numbers and switches are recorded, and never one that is named as a secret', async () => {
   const flags = { env: ['SEED', 'CODE', 'NOTE', 'TYPED=text'], secret: ['CODE'] }
@@ -21,8 +18,7 @@ test('only numbers and switches are recorded, and never one that is named as a s
 })
 
 test('a secret that the job reads is not inherited as a number too', async () => {
-  const { deps } = createLaptop(SHELL)
-  const { plain } = inheritVariables(deps, await read({ secret: ['CODE'] }), ['echo $SEED $CODE $NOTE'], new Map())
+  const { plain } = (await planScript('echo $SEED $CODE $NOTE', { secret: ['CODE'] })).variables
   expect([...plain]).toEqual([['SEED', '7']])
 })
 
@@ -46,7 +42,7 @@ test.each([
   ['DB_PASSWORD', '1234'],
 ])('%s=%s is neither inherited nor recorded', async (name, value) => {
   const { deps } = createLaptop({ [name]: value })
-  expect(inheritVariables(deps, await read({}), [`echo $${name}`], new Map()).plain.size).toBe(0)
+  expect((await planScript(`echo $${name}`, {}, { [name]: value })).variables.plain.size).toBe(0)
   expect((await readVariables(deps, { env: [name] }, new Map())).plain.size).toBe(0)
 })
 
@@ -56,16 +52,23 @@ test.each([
   ['my $seed = $ENV{SEED};', 1],
   ['# SEED is not used\nprint(SEEDS, seed)', 0],
 ])('a number is inherited if a script mentions its name: %j', async (script, count) => {
-  const { deps } = createLaptop(SHELL)
-  expect(inheritVariables(deps, await read({}), [script], new Map()).plain.size).toBe(count)
+  expect((await planScript(script)).variables.plain.size).toBe(count)
 })
 
-test('each variable that is inherited is printed', async () => {
-  const { deps } = createLaptop(SHELL)
-  const notes: string[] = []
-  const terminal = { ...deps.terminal, note: (text: string) => void notes.push(text) }
-  inheritVariables({ ...deps, terminal }, await read({}), ['echo $SEED'], new Map())
-  expect(notes).toEqual(['The job gets SEED=7 from this computer.'])
+test('each variable that is inherited is printed, and she can decline it', async () => {
+  expect((await planScript('echo $SEED')).printed).toBe('The job gets SEED=7.')
+  expect((await planScript('echo $SEED', { without: ['SEED'] })).variables.plain.size).toBe(0)
+})
+
+test.each([
+  ['NOTE=own; echo "$NOTE"\nNOTE=other', false],
+  ['NOTE = "own"\nprint(NOTE)', false],
+  ['[ $NOTE = text ] && fit', true],
+  ['NOTE = "own"\nNOTE = os.getenv("NOTE", NOTE)', true],
+  ['$(CC) a.c', false],
+])('under %j, her variable is asked about: %s', async (script, isPrompted) => {
+  const shell = { ...SHELL, CONDA_PREFIX: '/env', CC: '/env/bin/cc' }
+  expect((await planScript(script, {}, shell)).printed.includes('would lack')).toBe(isPrompted)
 })
 
 /** Plans a job in a project of one file. `sent` is all that Muster makes of that file for the worker. */
@@ -74,9 +77,10 @@ async function planProject(name: string, text: string, flags: SubmitFlags = {}, 
   write({ [`local/${name}`]: text })
   const lines: string[] = []
   const print = (line: string) => void lines.push(line)
-  const terminal = { ...deps.terminal, note: print, warn: print }
-  const { software, variables } = await planJob({ ...deps, terminal }, 'lab', { argv: ['true'], flags })
-  return { sent: [...software.files.values()].join('\n'), printed: lines.join('\n'), variables }
+  const terminal = { ...deps.terminal, note: print, report: print, prompt: async () => 'n' }
+  const plan = (given: SubmitFlags) => planJob({ ...deps, terminal }, 'lab', { argv: ['true'], flags: given })
+  const { software, variables } = await plan(flags)
+  return { sent: [...software.files.values()].join('\n'), printed: lines.join('\n'), variables, plan }
 }
 
 const TABLE = '{ OMP_NUM_THREADS = "4", DB = "hunter2", DB_PASSWORD = "975318642" }'
@@ -97,14 +101,14 @@ describe.each([
     expect(sent).toMatch(/OMP_NUM_THREADS\W+4/)
     expect(sent + printed).not.toMatch(/hunter2|975318642/)
     expect(printed).toMatch(new RegExp(`gets OMP_NUM_THREADS=4 from .*${name}`))
-    expect(printed).toContain('add: --env DB --env DB_PASSWORD')
+    expect(printed).toContain('1  DB ')
   })
 
   test("--env NAME sends the file's value", async () => {
     const { sent, printed } = await planProject(name, text, { env: ['DB'] })
     expect(sent).toContain('hunter2')
     expect(sent).not.toContain('975318642')
-    expect(printed).toContain('add: --env DB_PASSWORD')
+    expect(printed).toMatch(/^ {2}DB_PASSWORD {2}a variable that/m)
   })
 
   test.each<[SubmitFlags, NodeJS.ProcessEnv]>([
@@ -122,6 +126,11 @@ test("a named value that refers to other variables is expanded on the worker, an
   const { sent, variables } = await planProject('pixi.toml', text, { env: ['PYTHONHOME'] }, { PYTHONHOME: '/laptop' })
   expect(sent).toContain('PYTHONHOME="$PIXI_PROJECT_ROOT/python"')
   expect(variables.secrets.size).toBe(0)
+})
+
+test("a yes to a file's variable is remembered", async () => {
+  const { plan } = await planProject('environment.yml', 'dependencies: []\nvariables: { DB: hunter2 }', { env: ['DB'] })
+  expect([...(await plan({})).software.files.values()].join()).toContain('hunter2')
 })
 
 test('a text that poses as the name of a variable is not sent', async () => {

@@ -91,7 +91,7 @@ test('a file that the cluster has is searched again if it has changed, or was on
   const { versions: synced } = await upload([join(root, 'local/allowed')])
   // The kernel's clock for files advances only every few milliseconds.
   while (edit(key) === changedAt);
-  const { credentials } = listProjectFiles(join(root, 'local'), await openCredentialFinder(deps), [], { synced })
+  const { credentials } = listProjectFiles(join(root, 'local'), await openCredentialFinder(deps), { synced })
   expect(credentials).toEqual(['allowed', 'edited'])
 })
 
@@ -117,6 +117,6 @@ test('a file that the cluster has is left out once it is used as a credential', 
   write({ 'local/words': 'correct horse' })
   const { versions: synced } = await upload()
   await readNewPassphrase(deps, join(root, 'local/words'))
-  const { credentials } = listProjectFiles(join(root, 'local'), await openCredentialFinder(deps), [], { synced })
+  const { credentials } = listProjectFiles(join(root, 'local'), await openCredentialFinder(deps), { synced })
   expect(credentials).toEqual(['words'])
 })

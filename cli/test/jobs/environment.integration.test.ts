@@ -1,7 +1,5 @@
-import { rmSync, symlinkSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { planJob } from '@muster/jobs/submit/plan-job.ts'
-import { createLaptop } from '@muster/jobs/test/laptop.ts'
 import { describe, expect, test } from 'vitest'
 import { createCluster } from './cluster.ts'
 
@@ -44,40 +42,41 @@ describe("a job's environment", { tags: ['rsync', 'python3'] }, () => {
   })
 })
 
-describe('a .env file', { tags: ['rsync', 'python3'] }, () => {
-  const SHOW = 'cat .env || echo none'
+describe('what a job would lack', { tags: ['rsync', 'python3'] }, () => {
+  test('stops it before any upload, arrives after a yes, and leaves the cluster after a no', async () => {
+    const { root, write, run, muster } = createCluster({ MODEL: 'large' })
+    write({ 'local/.env': 'RATE=0.1\n' })
+    const show = 'cat .env || echo none; printenv MODEL || echo small'
+    expect(await muster(['run', '--yes', '--', 'sh', '-c', show])).toMatchObject({ code: 64, stdout: '' })
+    expect(existsSync(join(root, 'cluster/muster-runs/.projects'))).toBe(false)
+    await muster(['run', '--', 'sh', '-c', show], 'local', ['y'])
+    expect((await run(show)).stdout).toBe('RATE=0.1\nlarge\n')
+    expect((await run(show, '--without', '.env', '--without', 'MODEL')).stdout).toBe('none\nsmall\n')
+    expect((await muster(['run', '--retry', '2'])).stdout).toBe('none\nsmall\n')
+  })
 
-  test('is sent after one --allow, unless it has a credential of a cloud', async () => {
+  test('does not include the ignored files that an earlier job has written', async () => {
     const { write, run } = createCluster()
-    write({ 'local/.env': 'RATE=0.1\n' })
-    expect(await run(SHOW, '--yes')).toMatchObject({
-      stdout: 'none\n',
-      stderr: expect.stringContaining('--allow .env'),
-    })
-    await run('true', '--allow', '.env')
-    expect((await run(SHOW)).stdout).toBe('RATE=0.1\n')
-    write({ 'local/.env': 'OS_PASSWORD=hush\n' })
-    expect((await run(SHOW)).stdout).toBe('none\n')
+    write({ 'local/.gitignore': '*.json\nout' })
+    await run('mkdir out; echo a: 1 | tee fit.json >out/run.yaml')
+    await run('echo b: 2 >>fit.json')
+    expect((await run('cat fit.json out/run.yaml')).stdout).toBe('a: 1\nb: 2\na: 1\n')
   })
 
-  test('cannot be replaced by a link to another file', async () => {
-    const { root, write, run } = createCluster()
-    write({ 'local/.env': 'RATE=0.1\n', 'local/password.txt': 'hush' })
-    await run('true', '--allow', '.env')
-    rmSync(join(root, 'local/.env'))
-    symlinkSync('password.txt', join(root, 'local/.env'))
-    expect((await run('cat password.txt || echo none')).stdout).toBe('none\n')
-  })
+  test('includes results that wait, but not those that it can fetch first', async () => {
+    const { run, muster } = createCluster()
+    const build = (text: string) => muster(['run', '--', 'sh', '-c', `echo echo ${text} >sim.sh`])
+    await run('echo 1 >a.csv', '--detach')
+    expect((await run('cat a.csv')).stdout).toBe('1\n')
 
-  test.each([true, false])('is asked about once, if the answer is %s', async (isYes) => {
-    const { write, deps } = createLaptop()
-    write({ 'local/.env': 'RATE=0.1\n' })
-    const responses = [isYes, !isYes]
-    const terminal = { ...deps.terminal, confirm: async () => responses.shift() === true }
-    for (const _ of [1, 2]) {
-      const { input } = await planJob({ ...deps, terminal }, 'lab', { argv: ['true'], flags: {} })
-      expect(input?.files.stamps.has('.env')).toBe(isYes)
-    }
-    expect(responses).toHaveLength(1)
+    await build('old')
+    await expect(run('true')).rejects.toThrow(/job-3 .*sim.sh.*"--accept sim.sh".*"--without job-3"/s)
+    await run('test ! -e sim.sh', '--without', 'job-3')
+    expect((await run('test ! -e sim.sh')).stderr).not.toContain('job-3')
+
+    await build('new')
+    await muster(['logs', '3', '--discard'])
+    await muster(['logs', '6'], 'local', ['n'])
+    expect((await muster(['run', '--', 'sh', 'sim.sh'], 'local', ['y'])).stdout).toMatch(/^new/)
   })
 })

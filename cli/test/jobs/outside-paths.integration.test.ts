@@ -12,8 +12,7 @@ describe('what lies outside the working folder', { tags: ['rsync', 'python3'] },
       'local/scripts/a': '',
       'requirements.txt': 'in the home',
     })
-    const ended = await muster(['run', '--', 'cp', '../data/in.csv', join(root, 'local/out.csv')], 'local/scripts')
-    expect(ended.stderr).toContain('the job starts in scripts')
+    await muster(['run', '--', 'cp', '../data/in.csv', join(root, 'local/out.csv')], 'local/scripts')
     expect(read('local/out.csv')).toBe('1,2')
   })
 
@@ -29,7 +28,7 @@ describe('what lies outside the working folder', { tags: ['rsync', 'python3'] },
     expect((await run('cat data/*')).stdout).toBe('data')
     rmSync(join(root, 'local/data'))
     symlinkSync('../private', join(root, 'local/data'))
-    await expect(run('true')).rejects.toThrow('private (data links to it)')
+    await expect(run('true')).rejects.toThrow('private (outside the project: data links to it)')
     write({ 'local/.musterignore': 'data/' })
     await run('test ! -L data')
   })
@@ -44,14 +43,14 @@ describe('what lies outside the working folder', { tags: ['rsync', 'python3'] },
     })
     const command = ['--', 'sh', 'job.sh', join(root, 'in/b.csv')]
     expect((await muster(['run', ...command])).stderr).toMatch(
-      /b.csv \(the command names it\).*raw \(job.sh names it\)/,
+      /b.csv \(.*the command names it\).*raw \(.*job.sh names it\)/,
     )
     expect((await muster(['run', '--allow', '../in', ...command])).stdout).toBe('abb.csv\nraw\n')
   })
 
   test.each([
     ['..', 'whole home'],
-    ['../.ssh/id_rsa', 'never copied'],
+    ['../.ssh/id_rsa', '--copy-secret ../.ssh/id_rsa'],
   ])('is never %s', async (target, message) => {
     const { root, write, run } = createCluster()
     write({ '.ssh/id_rsa': 'key' })

@@ -23,41 +23,47 @@ describe('the project', TAGS, () => {
     return cluster
   }
 
-  test("is git's top without a terminal, and the nearer .musterignore still applies", async () => {
+  test('is the nearest one, without a question, unless she names another', async () => {
     const { muster } = createRepository()
-    expect((await muster(['run', '--', 'sh', '-c', 'ls .. .'], 'local/analysis')).stdout).toBe(
-      '.:\n\n..:\nanalysis\ndata\n',
-    )
-  })
-
-  test("is not git's top if that is large, unless she names it", async () => {
-    const { root, muster } = createRepository()
-    truncateSync(join(root, 'local/data/in.csv'), 2e9)
-    expect(await muster(['run', ...LIST], 'local/analysis')).toMatchObject({
-      stdout: 'analysis\n',
-      stderr: expect.stringContaining('add --project ..'),
-    })
-    truncateSync(join(root, 'local/data/in.csv'), 1)
+    expect((await muster(['run', ...LIST], 'local/analysis')).stdout).toBe('analysis\n')
     await muster(['run', '--project', '..', '--', 'true'], 'local/analysis')
-    expect((await muster(['run', ...LIST], 'local/analysis', [])).stdout).toMatch(/data/)
+    // The nearer .musterignore still applies.
+    const { stdout } = await muster(['run', '--', 'sh', '-c', 'ls .. .'], 'local/analysis')
+    expect(stdout).toBe('.:\n\n..:\nanalysis\ndata\n')
   })
 
   test.each([
-    ['y', true],
-    ['n', false],
-  ])('is asked for once, with both sizes, and the reply %s holds', async (reply, hasData) => {
-    const { muster } = createRepository()
-    const { stderr } = await muster(['run', '--', 'true'], 'local/analysis', [reply])
-    expect(stderr).toMatch(/local \(\d+ B in 2 files\)\n.*analysis \(\d+ B in 1 file\)/)
-    const again = await muster(['run', ...LIST], 'local/analysis', [])
-    expect([again.stdout.includes('data'), again.stderr.includes('[y/N]')]).toEqual([hasData, false])
+    ['y', 'cat ../data/in.csv', 'data'],
+    ['n', 'cat ../data/in.csv', undefined],
+    ['y', 'ls "$(dirname "$PWD")/data"', 'data'],
+  ])('is asked for once if a script reaches above it, and the reply %s to %s holds', async (reply, script, above) => {
+    const { write, muster } = createRepository()
+    write({ 'local/analysis/job.sh': `${script} >/dev/null; ls .. | grep data`, 'local/analysis/.env': 'A=1' })
+    const command = ['run', '--', 'sh', 'job.sh']
+    expect((await muster(command, 'local/analysis')).stderr).toContain('"--allow .env --project .."')
+    const { stderr } = await muster(command, 'local/analysis', [reply])
+    expect(stderr).toMatch(/local +the folder above, \d+ B in 4 files: the job seems to use \.\.\/data/)
+    expect(stderr.match(/would lack/g)).toHaveLength(1)
+    const again = await muster(command, 'local/analysis')
+    expect([again.stdout.trim() || undefined, again.stderr.includes('would lack')]).toEqual([above, false])
+  })
+
+  test("is not offered as git's top if that is large", async () => {
+    const { root, muster } = createRepository()
+    truncateSync(join(root, 'local/data/in.csv'), 2e9)
+    const { stderr } = await muster(['run', '--', 'cat', '../data/in.csv'], 'local/analysis')
+    expect(stderr).toMatch(/"--allow \S+in.csv".*add --project \.\. instead/)
   })
 
   test.each(['analysis', 'drafts'])('is %s alone if git tracks nothing there', async (folder) => {
     const { muster } = createRepository('data')
-    const { stdout, stderr } = await muster(['run', ...LIST], `local/${folder}`)
-    expect(stdout).toBe(`${folder}\n`)
-    expect(stderr).toContain('add --project ..')
+    expect((await muster(['run', ...LIST], `local/${folder}`)).stdout).toBe(`${folder}\n`)
+  })
+
+  test('grows to a package around it only after a yes', async () => {
+    const { write, muster } = createRepository()
+    write({ 'local/setup.py': '', 'local/analysis/requirements.txt': '-e ..' })
+    expect((await muster(['run', ...LIST], 'local/analysis')).stderr).toMatch(/would lack \S+local \(outside/)
   })
 
   test('has the software of the nearest project file', async () => {
@@ -91,18 +97,16 @@ describe('the project', TAGS, () => {
     })
     const command = ['run', '--', 'sh', 'job.sh']
     expect((await muster(command, 'local/code')).stderr).toContain('add --project .. instead')
-    await muster(command, 'local/code', ['y'])
+    await muster(['run', '--project', '..', ...command.slice(1)], 'local/code')
     expect(read('local/figures/table.csv')).toBe('new')
   })
 
-  test('can be the folder above if a script computes a path into that', async () => {
+  test('gets a folder beside it if a script computes a path into that', async () => {
     const { write, muster } = createCluster()
     const script = 'import pathlib\nprint(len(list((pathlib.Path(__file__).resolve().parents[1] / "data").glob("*"))))'
     write({ 'local/code/count.py': script, 'local/data/in.csv': '1' })
     const command = ['run', '--software', 'none', '--', 'python3', 'count.py']
-    expect((await muster(command, 'local/code')).stderr).toMatch(
-      /use \.\.\/data, which it does not get.*--project \.\./,
-    )
+    expect((await muster(command, 'local/code')).stderr).toMatch(/data \(.*count.py seems to use it.*--project \.\./s)
     expect((await muster(command, 'local/code', ['y'])).stdout).toMatch(/^1\r?$/m)
   })
 
@@ -126,13 +130,8 @@ describe('a folder outside the project', TAGS, () => {
   test('gets its results after a separate yes, even if it is large', async () => {
     const { root, list, read, run, muster } = createLinked()
     truncateSync(join(root, 'disk/old.ckpt'), 60e6)
-    const { stderr } = await run(
-      'cd results; printf new | tee loss.csv >new.csv; rm gone.csv',
-      ...ALLOW,
-      '--yes',
-      '--accept',
-      '..',
-    )
+    const script = 'cd results; printf new | tee loss.csv >new.csv; rm gone.csv'
+    const { stderr } = await muster(['run', ...ALLOW, '--yes', '--accept', '..', '--', 'sh', '-ec', script])
     expect(stderr).toMatch(/--allow-write '?\/.*\/disk/)
     expect([list('disk'), read('disk/loss.csv')]).toEqual([['gone.csv', 'loss.csv', 'old.ckpt'], 'old'])
     await muster(['logs'], 'local', ['y'])
@@ -147,9 +146,7 @@ describe('a folder outside the project', TAGS, () => {
 
   test('takes code only after a yes, like her own folders', async () => {
     const { root, run } = createLinked()
-    expect((await run('touch results/numpy.py', '--allow-write', '../disk')).stderr).toContain(
-      '--accept ../disk/numpy.py',
-    )
+    await expect(run('touch results/numpy.py', '--allow-write', '../disk')).rejects.toThrow('--accept ../disk/numpy.py')
     expect(existsSync(join(root, 'disk/numpy.py'))).toBe(false)
   })
 
@@ -173,7 +170,8 @@ describe('a folder outside the project', TAGS, () => {
   test('stays read-only with --data', async () => {
     const { list, run } = createLinked()
     const script = 'rm results ../disk; mkdir results ../disk; touch results/a.csv ../disk/a.csv'
-    await run(script, '--data', '../disk', '--data', 'results', '--allow-write', '../disk')
+    const options = ['--data', '../disk', '--data', 'results', '--allow-write', '../disk']
+    await expect(run(script, ...options)).rejects.toThrow('never written')
     expect(list('disk')).toEqual(['gone.csv', 'loss.csv', 'old.ckpt'])
   })
 })

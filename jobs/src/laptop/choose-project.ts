@@ -1,8 +1,9 @@
 import { existsSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { quoteForDisplay } from '@muster/protocol/encoding/shell-quote.ts'
 import { formatBytes } from '@muster/protocol/format/bytes.ts'
-import { formatCount } from '@muster/protocol/format/count.ts'
+import { formatCount, formatFirst } from '@muster/protocol/format/count.ts'
 import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { readStoredFile } from '@muster/runtime/files/stored-file.ts'
@@ -10,9 +11,10 @@ import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { followLinks, pathBelow } from '@muster/runtime/workstation/inspect-file.ts'
 import { Type } from 'typebox'
 import type { JobsDeps } from '../deps.ts'
-import { identifyFolder } from './consent.ts'
+import { type Decisions, identifyFolder } from './decisions.ts'
+import type { Lack } from './lacks.ts'
 import { statePath } from './local-state.ts'
-import { type FolderSize, isLarge, measureFolder, readIgnoreRules } from './project-files.ts'
+import { isLarge, measureFolder, readIgnoreRules } from './project-files.ts'
 import { findProjectRoot, findRepositoryTop, hasProjectFile, listCandidateRoots } from './project-root.ts'
 import { identify } from './project-state.ts'
 import { tracksFiles } from './repository.ts'
@@ -22,7 +24,7 @@ const Choice = Type.Object({
   path: Type.String(),
   /** Of the chosen folder. If the nearest project has moved, the same path leads to another one. */
   identity: Type.Optional(Type.String()),
-  /** False for a default, which holds only until she can be asked. */
+  /** False for what 0.5.0 has taken without asking, which does not count. */
   isChosen: Type.Boolean(),
 })
 const FORMAT = storedFormat('jobs/project-choice', Choice, {
@@ -32,50 +34,54 @@ const FORMAT = storedFormat('jobs/project-choice', Choice, {
 const fileOf = (deps: JobsDeps, nearest: string) => statePath(deps, `${identifyFolder(nearest)}.root`)
 
 /**
- * Returns the folder that a job gets a copy of. If git's top is above the nearest project file, it asks once.
+ * Returns the folder that a job gets a copy of: the nearest project, unless the user has chosen another.
  *
  * @param named - the value of --project, which is remembered
  * @throws {CliError} usage
  */
-export async function chooseProject(deps: JobsDeps, named: string | undefined): Promise<string> {
-  const { environment, terminal } = deps
-  if (named !== undefined) return await remember(deps, checkNamed(deps, named), true)
+export async function chooseProject(deps: JobsDeps, named: string | undefined) {
+  if (named !== undefined) return { root: await remember(deps, checkNamed(deps, named)), isChosen: true }
   const nearest = findNearest(deps)
   const chosen = await recall(deps, nearest)
-  if (chosen !== undefined && (chosen.isChosen || !terminal.isInteractive)) return chosen.root
-  const top = findRepositoryTop(environment)
-  if (top === undefined || top === nearest || !canStartIn(deps, top)) return nearest
-  const hint = `To send all of it, add --project ${relative(followLinks(environment.workingFolder), top)}`
-  if (!tracksFiles(environment, top, nearest)) {
-    terminal.note(printable(`git tracks nothing in ${nearest}, so the job does not get the rest of ${top}. ${hint}`))
-    return nearest
-  }
-  if (terminal.isInteractive)
-    return await promptForProject(deps, nearest, top, 'This folder is part of a git repository.')
-  if (!isLarge(measureFolder(top))) return await remember(deps, top, false)
-  terminal.warn(printable(`The repository ${top} is large, so the job gets only ${nearest}. ${hint}`))
-  return nearest
+  return { root: chosen ?? nearest, isChosen: chosen !== undefined }
 }
 
-/** Returns the folder that contains the project and these real paths, if it can be a project and none has been chosen. */
-export async function findFolderAbove(
-  deps: JobsDeps,
-  root: string,
-  paths: readonly string[],
-): Promise<string | undefined> {
-  if (paths.length === 0 || (await recall(deps, findNearest(deps)))?.isChosen) return undefined
+/** Returns the nearest folder that can be a project, and contains this one and these real paths. */
+export function findFolderAbove(deps: JobsDeps, root: string, paths: readonly string[]): string | undefined {
+  if (paths.length === 0) return undefined
   return listCandidateRoots(deps.environment).find(
     (folder) => [root, ...paths].every((path) => pathBelow(folder, path) !== undefined) && canStartIn(deps, folder),
   )
 }
 
-/** Asks which of two folders is the project, and remembers the answer. */
-export async function promptForProject(deps: JobsDeps, inner: string, outer: string, reason: string): Promise<string> {
-  const lines = [outer, inner].map((folder) => printable(`${folder} (${formatSize(measureFolder(folder))})`))
-  deps.terminal.report([`${reason} A job can get either folder:`, ...lines].join('\n  '), { projects: [outer, inner] })
-  const isOuter = await deps.terminal.confirm(printable(`Is all of ${outer} the project?`), deps.signal)
-  deps.terminal.note('To change this later, add --project FOLDER.')
-  return await remember(deps, isOuter ? outer : inner, true)
+/**
+ * Offers a folder above the project as the project, in place of the paths in it that a job seems to use. Undefined unless
+ * it is small, and git shows that the two belong together.
+ */
+export function proposeFolderAbove(
+  deps: JobsDeps,
+  { root, decisions }: { readonly root: string; readonly decisions: Decisions },
+  folder: string,
+  paths: readonly string[],
+): Lack | undefined {
+  const top = findRepositoryTop(deps.environment)
+  const size = top !== undefined && tracksFiles(deps.environment, top, root) ? measureFolder(folder) : undefined
+  if (size === undefined || isLarge(size)) return undefined
+  const start = followLinks(deps.environment.workingFolder)
+  const used = formatFirst(
+    paths.map((path) => relative(start, path)),
+    3,
+  )
+  const value = quoteForDisplay(relative(start, folder))
+  return {
+    name: folder,
+    reason: `the folder above, ${formatBytes(size.bytes)} in ${formatCount(size.fileCount, 'file')}: the job seems to use ${used}`,
+    yes: `--project ${value}`,
+    no: `--without ${value}`,
+    async decide(isYes) {
+      await (isYes ? remember(deps, folder) : decisions.record([[['outside', folder], false]]))
+    },
+  }
 }
 
 /** Without a project file, a folder in which git tracks nothing is not a part of the repository around it. */
@@ -106,23 +112,15 @@ function isAllowed(deps: JobsDeps, root: string): boolean {
   return isAbove && pathBelow(root, followLinks(home)) === undefined && canStartIn(deps, root)
 }
 
-async function recall(deps: JobsDeps, nearest: string) {
+async function recall(deps: JobsDeps, nearest: string): Promise<string | undefined> {
   const choice = await readStoredFile(fileOf(deps, nearest), FORMAT)
   const root = resolve(nearest, choice?.path ?? '')
-  return choice && choice.identity === identify(root) && isAllowed(deps, root)
-    ? { root, isChosen: choice.isChosen }
-    : undefined
+  return choice?.isChosen && choice.identity === identify(root) && isAllowed(deps, root) ? root : undefined
 }
 
-async function remember(deps: JobsDeps, root: string, isChosen: boolean): Promise<string> {
+async function remember(deps: JobsDeps, root: string): Promise<string> {
   const nearest = findNearest(deps)
-  await replaceFile(
-    fileOf(deps, nearest),
-    JSON.stringify({ path: relative(nearest, root), identity: identify(root), isChosen }),
-  )
+  const choice = { path: relative(nearest, root), identity: identify(root), isChosen: true }
+  await replaceFile(fileOf(deps, nearest), JSON.stringify(choice))
   return root
-}
-
-function formatSize({ bytes, fileCount, isPartial }: FolderSize): string {
-  return `${isPartial ? 'more than ' : ''}${formatBytes(bytes)} in ${formatCount(fileCount, 'file')}`
 }

@@ -1,16 +1,14 @@
 import { existsSync, lstatSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { dirname, resolve } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { quoteForDisplay } from '@muster/protocol/encoding/shell-quote.ts'
-import { storedFormat } from '@muster/protocol/stored/stored-format.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { readStoredFile } from '@muster/runtime/files/stored-file.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { followLinks, pathBelow, withParents } from '@muster/runtime/workstation/inspect-file.ts'
-import { Type } from 'typebox'
 import type { JobsDeps } from '../deps.ts'
-import { shortHash, statePath } from './local-state.ts'
-import { identify } from './project-state.ts'
+import { type Decisions, identifyFolder, PATHS_FORMAT, type Topic } from './decisions.ts'
+import { type Lack, optionsFor } from './lacks.ts'
+import { statePath } from './local-state.ts'
 
 /** Something outside the project that a job needs. */
 export interface OutsidePath {
@@ -20,27 +18,27 @@ export interface OutsidePath {
   readonly reason: string
 }
 
-/**
- * What the user has allowed one project to send from outside itself. The project may be a stranger's, so this is stored
- * elsewhere, and by resolved path.
- */
+/** What the user has allowed one project to send from outside itself, by resolved path. */
 export interface Consent {
   /** Whether she has allowed this very path, and not only a folder above it. */
   has(real: string): boolean
-  /** Whether she has allowed this path, or a folder above it. */
-  covers(real: string): boolean
+  /** Her answer for this path, or else for the nearest folder above it that has one. */
+  decisionFor(real: string): boolean | undefined
   /** The allowed paths. */
   list(): readonly string[]
-  /**
-   * Prompts once for all paths that it does not cover yet.
-   *
-   * @param alternative - a sentence about another way to send them
-   * @throws {CliError} not-interactive, declined, usage
-   */
-  require(paths: readonly OutsidePath[], alternative?: string): Promise<void>
+  /** Returns the paths that she has allowed, and asks about those without an answer. @throws {CliError} usage */
+  request<Path extends OutsidePath>(paths: readonly Path[], advice?: string): readonly Path[]
+  /** The same for paths that the job cannot start without, so that an earlier no does not count. */
+  require<Path extends OutsidePath>(paths: readonly Path[]): readonly Path[]
 }
 
+/** The options that answer questions before they are asked. */
+export type DecisionFlags = Partial<
+  Readonly<Record<'allow' | 'allowWrite' | 'copySecret' | 'env' | 'secret' | 'without', readonly string[]>>
+>
+
 const MAX_LISTED = 20
+const IF_UNNEEDED = 'If the job can do without a package or --data, uninstall it or leave it out.'
 
 /** Whether a link in the project decides where an absolute path leads. Typing such a path is no consent. */
 export function isRedirected(root: string, path: string): boolean {
@@ -48,51 +46,71 @@ export function isRedirected(root: string, path: string): boolean {
   return withParents(path).some((one) => isLink(one) && pathBelow(root, followLinks(dirname(one))) !== undefined)
 }
 
-/** Identifies a folder and its repository, so that consent moves with them, and another clone at the same path has none. */
-export function identifyFolder(root: string): string {
-  return shortHash([root, join(root, '.git')].map((path) => identify(path)))
+/** Returns the answers that options give. A no comes first, so that a yes can exempt a part of its folder. @throws {CliError} usage */
+export function readDecisionFlags(
+  deps: JobsDeps,
+  root: string,
+  flags: DecisionFlags,
+): readonly (readonly [Topic, boolean])[] {
+  const { allow = [], allowWrite = [], copySecret = [], env = [], secret = [], without = [] } = flags
+  const realOf = (text: string) => followLinks(resolve(followLinks(deps.environment.workingFolder), text))
+  const topicsOf = (name: string, ...kinds: readonly Topic[0][]) => kinds.map((kind): Topic => [kind, name])
+  const no = without.flatMap((text) => [
+    ...topicsOf(realOf(text), 'outside', 'private', 'credential'),
+    ...(/^\w+$/.test(text) ? topicsOf(text, 'variable') : []),
+  ])
+  const yes = [
+    ...allow.flatMap((text) => topicsOf(resolveNamed(deps, root, text, '--allow'), 'outside', 'private')),
+    ...allowWrite.flatMap((text) => topicsOf(resolveNamed(deps, root, text, '--allow-write'), 'outside')),
+    ...copySecret.flatMap((text) => topicsOf(realOf(text), 'private', 'credential')),
+    // A typed value is for one job, and allows nothing of the shell's.
+    ...[...env, ...secret].filter((text) => /^\w+$/.test(text)).flatMap((name) => topicsOf(name, 'variable')),
+  ]
+  const both = yes.find(([kind, name]) => no.some((other) => other[0] === kind && other[1] === name))
+  if (both !== undefined) {
+    throw new CliError('usage', printable(`The options both send ${both[1]} and leave it out`), {
+      hint: 'Remove --without, or the other option.',
+    })
+  }
+  return [...no.map((topic) => [topic, false] as const), ...yes.map((topic) => [topic, true] as const)]
 }
 
-/** The real paths that the user has allowed. */
-const FORMAT = storedFormat('jobs/consent', Type.Array(Type.String()), {
-  recovery: 'Move it out of the folder. Muster then asks again.',
-})
+/** Returns a project's consent. @param report - receives the open questions */
+export function createConsent(deps: JobsDeps, decisions: Decisions, report: (lack: Lack) => void): Consent {
+  const decisionFor = (real: string) =>
+    withParents(real)
+      .map((path) => decisions.get(['outside', path]))
+      .find((decision) => decision !== undefined)
 
-/** Loads a project's consent. @param allow - the values of --allow, which are added @throws {CliError} usage */
-export async function openConsent(deps: JobsDeps, root: string, allow: readonly string[]): Promise<Consent> {
-  const { terminal, signal } = deps
-  const file = statePath(deps, `${identifyFolder(root)}.allowed`)
-  const allowed = new Set(await readStoredFile(file, FORMAT))
-  const covers = (real: string) => withParents(real).some((path) => allowed.has(path))
-  async function add(paths: readonly string[]): Promise<void> {
-    if (paths.every((path) => allowed.has(path))) return
-    for (const path of paths) allowed.add(path)
-    await replaceFile(file, JSON.stringify([...allowed]))
+  function reportLacks(paths: readonly OutsidePath[], details: Partial<Lack>): void {
+    for (const { real, reason } of summarize(paths)) {
+      refuseHome(deps, { real, reason })
+      report({
+        ...optionsFor('--allow', real),
+        reason: `outside the project: ${reason}`,
+        decide: (isYes) => decisions.record([[['outside', real], isYes]]),
+        ...details,
+      })
+    }
   }
 
-  await add(allow.map((text) => resolveNamed(deps, root, text, '--allow')))
-
   return {
-    has: (real) => allowed.has(real),
-    covers,
-    list: () => [...allowed],
-    async require(paths, alternative = '') {
-      const needed = summarize(paths.filter(({ real }) => !covers(real)))
-      if (needed.length === 0) return
-      for (const path of needed) refuseHome(deps, path)
-      const lines = needed.map(({ real, reason }) => printable(`${real} (${reason})`))
-      const otherwise =
-        'If the job does not need one, uninstall that package, or list the link or the relative path in .musterignore.'
-      if (!terminal.isInteractive) {
-        const options = needed.map(({ real }) => `--allow ${quoteForDisplay(printable(real))}`).join(' ')
-        throw new CliError('not-interactive', `The job needs files from outside the project: ${lines.join(', ')}`, {
-          hint: `To send them, add this once: ${options}. ${alternative}${otherwise}`,
-        })
-      }
-      terminal.report(['The job needs files from outside the project:', ...lines].join('\n  '), { outside: needed })
-      if (!(await terminal.confirm("Send them with this project's jobs, now and later?", signal)))
-        throw new CliError('declined', 'No job was started', { hint: otherwise })
-      await add(needed.map(({ real }) => real))
+    has: (real) => decisions.get(['outside', real]) === true,
+    decisionFor,
+    list: () => decisions.listAllowed('outside'),
+    request(paths, advice) {
+      reportLacks(
+        paths.filter(({ real }) => decisionFor(real) === undefined),
+        { advice },
+      )
+      return paths.filter(({ real }) => decisionFor(real))
+    },
+    require(paths) {
+      reportLacks(
+        paths.filter(({ real }) => !decisionFor(real)),
+        { no: undefined, advice: IF_UNNEEDED },
+      )
+      return paths.filter(({ real }) => decisionFor(real))
     },
   }
 }
@@ -106,7 +124,7 @@ export interface WriteConsent {
 /** Loads that consent. @param allow - the values of --allow-write, which are added @throws {CliError} usage */
 export async function openWriteConsent(deps: JobsDeps, root: string, allow: readonly string[]): Promise<WriteConsent> {
   const file = statePath(deps, `${identifyFolder(root)}.writable`)
-  const allowed = new Set(await readStoredFile(file, FORMAT))
+  const allowed = new Set(await readStoredFile(file, PATHS_FORMAT))
   async function add(reals: readonly string[]): Promise<void> {
     if (reals.every((real) => allowed.has(real))) return
     for (const real of reals) allowed.add(real)

@@ -11,18 +11,29 @@ import {
   withParents,
 } from '@muster/runtime/workstation/inspect-file.ts'
 import type { JobsDeps } from '../deps.ts'
-import { type Consent, isRedirected, openConsent, openWriteConsent, type WriteConsent } from './consent.ts'
+import {
+  type Consent,
+  createConsent,
+  type DecisionFlags,
+  isRedirected,
+  openWriteConsent,
+  readDecisionFlags,
+  type WriteConsent,
+} from './consent.ts'
 import { openCredentialFinder } from './credential-files.ts'
-import { openEnvFiles } from './env-files.ts'
+import { type Decisions, openDecisions } from './decisions.ts'
+import { openGitView } from './git-ignored.ts'
+import type { Lack } from './lacks.ts'
 import { type ListOptions, listProjectFiles, type ProjectFiles, readIgnoreRules } from './project-files.ts'
+import { screenFiles } from './screen-files.ts'
 
 /*
  * Everything that a job takes from this computer's files passes this module, and its variables pass variables.ts. The code
  * that plans a job cannot read either by itself: tests/architecture.test.ts enforces that.
  *
- * A file's content may be sent only if `listProjectFiles` lists it, which follows no link and leaves out credentials. The
- * folders that it may list are the project, what the user has named or consented to, those of her packages, and
- * the system's shared libraries.
+ * A file's content may be sent only if `listProjectFiles` lists it, which follows no link and leaves out all that may be
+ * a secret until the user has said yes. The folders that it may list are the project, what she has named or consented to,
+ * those of her packages, and the system's shared libraries.
  */
 
 /** The rules for everything that leaves this computer with one job. */
@@ -32,12 +43,11 @@ export interface UploadGate {
   readonly root: string
   readonly consent: Consent
   readonly writeConsent: WriteConsent
-  /** Lists what may be sent of a folder. @throws {CliError} bad-file */
-  list(folder: string, options?: ListOptions): ProjectFiles
-  /** Asks once about each `.env` that a listing of the project has left out. @returns whether a new one would have more */
-  confirmEnvFiles(files: ProjectFiles): Promise<boolean>
-  /** Whether that question covers a path in the project. */
-  isEnvFile(path: string): boolean
+  readonly decisions: Decisions
+  /** The open questions about all that has been left out so far. */
+  readonly lacks: readonly Lack[]
+  /** Lists what may be sent of a folder. @param written - see `readWritten` @throws {CliError} bad-file */
+  list(folder: string, options?: ListOptions, written?: ReadonlyMap<string, string>): ProjectFiles
   /** Whether a text that is in no file, such as an earlier version of one, must stay here. */
   isCredential(text: string): boolean
   /**
@@ -52,8 +62,6 @@ export interface UploadGate {
   selectInstalled(folder: string, paths: readonly string[]): ListOptions
   /** Reads those of these files that may be sent. @throws {CliError} bad-file */
   readInstalled(folder: string, paths: readonly string[]): ReadonlyMap<string, string>
-  /** The credentials that `readInstalled` has left out. */
-  readonly withheld: ReadonlySet<string>
 }
 
 /** The files that the gate has let through. */
@@ -73,29 +81,21 @@ const RECORD = new RegExp(
 )
 
 /** Opens the gate for one job. @throws {CliError} usage */
-export async function openGate(
-  deps: JobsDeps,
-  host: string,
-  root: string,
-  {
-    copySecret = [],
-    allow = [],
-    allowWrite = [],
-  }: Partial<Readonly<Record<'copySecret' | 'allow' | 'allowWrite', readonly string[]>>>,
-): Promise<UploadGate> {
+export async function openGate(deps: JobsDeps, host: string, root: string, flags: DecisionFlags): Promise<UploadGate> {
   const start = followLinks(deps.environment.workingFolder)
-  const credentials = await openCredentialFinder(deps)
-  const copiedSecrets = copySecret.map((path) => resolve(start, path))
-  const withheld = new Set<string>()
-  const consent = await openConsent(deps, root, [...allow, ...allowWrite])
-  const envFiles = await openEnvFiles(
-    deps,
-    root,
-    credentials,
-    allow.map((path) => resolve(start, path)),
-  )
-  const list: UploadGate['list'] = (folder, options) =>
-    listProjectFiles(folder, credentials, [...copiedSecrets, ...envFiles.listAllowed()], options)
+  const finder = await openCredentialFinder(deps)
+  const decisions = await openDecisions(deps, host, root)
+  await decisions.record(readDecisionFlags(deps, root, flags))
+  const lacks: Lack[] = []
+
+  const list: UploadGate['list'] = (named, options = {}, written = new Map()) =>
+    listProjectFiles(named, finder, options, (files, credentials) => {
+      const folder = followLinks(named)
+      const git = options.isIgnoring === false ? undefined : openGitView(deps.environment, folder, root)
+      const screened = screenFiles(deps, { decisions, finder }, { folder, files, credentials, git, written })
+      for (const lack of screened.lacks) lacks.push(lack)
+      return screened.leftOut
+    })
 
   function selectInstalled(folder: string, paths: readonly string[]): ListOptions {
     const real = followLinks(folder)
@@ -116,12 +116,12 @@ export async function openGate(
   return {
     host,
     root,
-    consent,
-    writeConsent: await openWriteConsent(deps, root, allowWrite),
+    consent: createConsent(deps, decisions, (lack) => lacks.push(lack)),
+    writeConsent: await openWriteConsent(deps, root, flags.allowWrite ?? []),
+    decisions,
+    lacks,
     list,
-    confirmEnvFiles: (files) => envFiles.confirm(host, files.credentials),
-    isEnvFile: envFiles.mayBeSent,
-    isCredential: credentials.isContent,
+    isCredential: finder.isContent,
     allowNamed(name) {
       const path = resolve(start, name)
       const file = existsSync(path) && isRedirected(root, path) ? undefined : followLinks(path)
@@ -137,10 +137,8 @@ export async function openGate(
     readInstalled(folder, paths) {
       if (paths.length === 0 || !existsSync(folder)) return new Map()
       const files = list(folder, selectInstalled(folder, paths))
-      for (const path of files.credentials) withheld.add(join(folder, path))
       return new Map(Array.from(files.stats.keys(), (path) => [path, readBelow(folder, join(folder, path))]))
     },
-    withheld,
   }
 }
 

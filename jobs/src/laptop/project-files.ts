@@ -54,19 +54,24 @@ export interface ProjectFiles {
   readonly outsideLinks: readonly string[]
   /** Files that are left out because they are credentials. */
   readonly credentials: readonly string[]
+  /** These, and all other files that {@link Screen} has left out. */
+  readonly withheld: readonly string[]
 }
 
 /** Options of {@link listProjectFiles}. */
 export interface ListOptions {
   /** Selects relative paths. What is below one that it rejects is left out too. */
   readonly isListed?: (path: string) => boolean
-  /** Whether `.musterignore` applies. @default true */
+  /** Whether `.musterignore` applies, and what git ignores needs a yes. @default true */
   readonly isIgnoring?: boolean
   /** Paths that are listed although `.musterignore` has them. */
   readonly included?: readonly string[]
   /** The versions that the cluster has already, which need not be searched for credentials again. */
   readonly synced?: ReadonlyMap<string, string>
 }
+
+/** Selects the files that are left out, from all files of a folder and the credentials among them. */
+export type Screen = (files: ReadonlyMap<string, BigIntStats>, credentials: readonly string[]) => readonly string[]
 
 /** Lists what a job does not need, in the syntax of .gitignore. */
 export const IGNORE_FILE = '.musterignore'
@@ -113,16 +118,15 @@ export function measureFolder(folder: string): FolderSize {
 }
 
 /**
- * Lists what is copied of a folder. `.gitignore` does not apply, because it often lists a job's input data.
+ * Lists what is copied of a folder.
  *
- * @param allowed - absolute paths of the credentials that the user wants copied
  * @throws {CliError} bad-file
  */
 export function listProjectFiles(
   folder: string,
   finder: CredentialFinder,
-  allowed: readonly string[] = [],
   options: ListOptions = {},
+  screen: Screen = (_, credentials) => credentials,
 ): ProjectFiles {
   try {
     const real = followLinks(folder)
@@ -130,23 +134,26 @@ export function listProjectFiles(
     // A credential's name also covers the file that it links to, and its copies.
     const isNamed = matchLocations(namedCredentials)
     const namedTexts = new Set(namedCredentials.map(readStart).filter((text) => text.trim() !== ''))
-    const allowedPaths = new Set(allowed.map((path) => followLinks(path)))
     const isCredential = (path: string, isSynced: boolean) => {
-      if (allowedPaths.has(path)) return false
       if (isNamed(path) || finder.isLocation(path)) return true
       if (isSynced) return false
       const text = readStart(path)
       return namedTexts.has(text) || finder.isContent(text)
     }
-    const credentials = [...entries].flatMap(([path, stats]) =>
-      stats.isFile() && isCredential(join(real, path), options.synced?.get(path) === versionOf(stats)) ? path : [],
+    const files = new Map([...entries].filter(([, stats]) => stats.isFile()))
+    const found = new Set(
+      [...files].flatMap(([path, stats]) =>
+        isCredential(join(real, path), options.synced?.get(path) === versionOf(stats)) ? path : [],
+      ),
     )
-    for (const path of credentials) entries.delete(path)
-    // The suffix keeps a credential that was allowed once from counting as searched.
-    const versions = [...entries]
-      .filter(([, stats]) => stats.isFile())
-      .map(([path, stats]) => [path, versionOf(stats) + (allowedPaths.has(join(real, path)) ? '!' : '')] as const)
-    return { ...summarize(real, entries), credentials, versions: new Map(versions) }
+    const withheld = screen(files, [...found])
+    for (const path of withheld) entries.delete(path)
+    // The suffix keeps an allowed credential from counting as searched, since she may withdraw her yes.
+    const versions = [...files]
+      .filter(([path]) => entries.has(path))
+      .map(([path, stats]) => [path, versionOf(stats) + (found.has(path) ? '!' : '')] as const)
+    const credentials = withheld.filter((path) => found.has(path))
+    return { ...summarize(real, entries), credentials, withheld, versions: new Map(versions) }
   } catch (cause) {
     if (cause instanceof CliError || cause instanceof TextError) throw cause
     throw new CliError('bad-file', `Cannot read this folder: ${printable(messageOf(cause))}`, {
@@ -263,7 +270,7 @@ export function isEnvironment(folder: string): boolean {
 function summarize(
   folder: string,
   entries: ReadonlyMap<string, BigIntStats>,
-): Omit<ProjectFiles, 'credentials' | 'versions'> {
+): Omit<ProjectFiles, 'credentials' | 'withheld' | 'versions'> {
   const files = [...entries].filter(([, stats]) => !stats.isDirectory())
   const sizes = new Map<string, number>()
   const outsideLinks: string[] = []

@@ -6,11 +6,13 @@ import { isSecretVariable, mayBeSecretVariable } from '@muster/runtime/workstati
 import type { Environment } from '@muster/runtime/workstation/environment.ts'
 import { followLinks } from '@muster/runtime/workstation/inspect-file.ts'
 import type { JobsDeps } from '../deps.ts'
+import type { Decisions } from './decisions.ts'
+import { type Lack, optionsFor } from './lacks.ts'
 import { withoutComments } from './scripts.ts'
 
 /*
  * The gate for variables, whether they come from the shell, an environment or a project's file. A job gets those that the
- * user names, and otherwise only numbers, switches, and the names of her locale and time zone. No other value is recorded,
+ * user names or says yes to, and otherwise only numbers, switches, and the names of her locale and time zone. No other value is recorded,
  * because no name tells whether it is a secret.
  */
 
@@ -51,7 +53,9 @@ export type PythonVariables = Readonly<Record<(typeof PYTHON_VARIABLES)[number],
 /** A script may read any variable whose name it mentions. How it does so differs with each language and library. */
 const MENTIONED_NAME = /\b[A-Z][A-Z\d_]{0,127}\b/g
 const SET_ON_WORKERS =
-  /^(HOME|USER|LOGNAME|(OLD)?PWD|(PYTHON|LD_LIBRARY_)?PATH|SHELL|TERM|LANG|LC_.*|TZ|TMPDIR|HOSTNAME|VIRTUAL_ENV(_PROMPT)?|PS1|SHLVL|E?UID|COLUMNS|LINES|(CONDA|SLURM|MUSTER|SSH|XDG)_.*|.*_(NUM_THREADS|VISIBLE_DEVICES))$/
+  /^(HOME|USER|LOGNAME|(OLD)?PWD|(PYTHON|LD_LIBRARY_|MAN)?PATH|SHELL|TERM|LANG|LC_.*|TZ|TMPDIR|HOSTNAME|VIRTUAL_ENV(_PROMPT)?|PS1|SHLVL|E?UID|COLUMNS|LINES|R_LIBS(_USER)?|(CONDA|SLURM|MUSTER|SSH|XDG)_.*|.*_(NUM_THREADS|VISIBLE_DEVICES))$/
+/** These describe the user's desktop or network, and would mislead a job. */
+const OF_THIS_COMPUTER = /^((WAYLAND_)?DISPLAY|EDITOR|VISUAL|PAGER|BROWSER|MAIL|COLORTERM|(HTTPS?|ALL|NO)_PROXY)$/
 /** Variables that change results, although no script mentions them. */
 const READ_BY_RUNTIMES = ['PYTHONHASHSEED', 'PYTHONOPTIMIZE', 'GSL_RNG_SEED', 'GSL_RNG_TYPE', 'JAX_ENABLE_X64']
 const NAME = /^[A-Za-z_]\w{0,127}$/
@@ -75,15 +79,16 @@ export function selectPythonVariables({ variables }: Environment): PythonVariabl
   return Object.fromEntries(PYTHON_VARIABLES.map((name) => [name, variables[name]])) as PythonVariables
 }
 
-/** Lists the names of --env and --secret, without their values. @throws {CliError} usage */
+/** Lists the names of --env and --secret, and those with an earlier yes, without their values. @throws {CliError} usage */
 export function listNamedVariables(
   { variables }: Environment,
   { env = [], secret = [] }: VariableFlags,
+  allowed: readonly string[] = [],
 ): NamedVariables {
   const inShell = (name: string) => (variables[name] === undefined ? 'unset' : 'shell')
   return new Map([
     ...Array.from(
-      parseAssignments(env),
+      parseAssignments([...allowed, ...env]),
       ([name, typed]) => [name, typed === undefined ? inShell(name) : 'given'] as const,
     ),
     ...Array.from(parseAssignments(secret).keys(), (name) => [name, 'given'] as const),
@@ -98,24 +103,6 @@ export function maySendDeclared(named: NamedVariables, { name, value, isExpanded
   const own = named.get(name)
   if (own === undefined) return NAME.test(name) && isHarmless(name, value)
   return own === 'unset' || (own === 'shell' && isExpanded)
-}
-
-/** Prints the declared variables that a job gets without being named, and names those that it does not get. */
-export function reportDeclared(
-  { terminal }: JobsDeps,
-  named: NamedVariables,
-  declared: readonly DeclaredVariable[],
-): void {
-  const unnamed = declared.filter(({ name }) => NAME.test(name) && !named.has(name))
-  for (const [source, variables] of Map.groupBy(unnamed, (one) => printable(one.source))) {
-    const { sent, withheld } = Object.groupBy(variables, (one) => (maySendDeclared(named, one) ? 'sent' : 'withheld'))
-    if (sent !== undefined)
-      terminal.note(`The job gets ${sent.map(({ name, value }) => `${name}=${value}`).join(', ')} from ${source}.`)
-    if (withheld === undefined) continue
-    const names = withheld.map(({ name }) => name).join(', ')
-    const options = withheld.map(({ name }) => `--env ${name}`).join(' ')
-    terminal.warn(`The job does not get ${names} from ${source}. If it should, add: ${options}`)
-  }
 }
 
 /**
@@ -193,45 +180,100 @@ export function warnAboutAssignments(argv: readonly string[]): readonly string[]
   return names.map((name) => printable(`${name}=… is recorded with the job. To avoid that, use --secret ${name}.`))
 }
 
-/**
- * Adds the variables that a job's sources mention or that its environment stores, if their values are numbers or switches.
- * Any other value may be a secret that a cloned project is after, so it only causes a warning.
- */
-export function inheritVariables(
-  { environment, terminal }: JobsDeps,
-  { plain, secrets }: JobVariables,
-  sources: readonly string[],
-  stored: StoredVariables,
-): JobVariables {
-  const text = sources.join('\n')
-  const isSetByJob = (name: string) =>
-    new RegExp(`^[^#\\n]{0,200}\\b${name} ?(=|<-)(?!.*\\b${name}\\b)`, 'm').test(text)
-  const storedNames = stored.keys().filter((name) => NAME.test(name))
-  const missing = [
-    ...new Set([...(withoutComments(text).match(MENTIONED_NAME) ?? []), ...READ_BY_RUNTIMES, ...storedNames]),
-  ].flatMap((name) => {
-    const value = environment.variables[name] ?? stored.get(name)
-    const isProvided = SET_ON_WORKERS.test(name) || plain.has(name) || secrets.has(name)
-    return !value || isProvided ? [] : [[name, value] as const]
-  })
-  const inherited = missing.filter(([name, value]) => isHarmless(name, value))
-  if (inherited.length > 0)
-    terminal.note(`The job gets ${inherited.map((pair) => pair.join('=')).join(', ')} from this computer.`)
-  const withheld = missing.filter((pair) => !inherited.includes(pair) && !isSetByJob(pair[0]))
-  if (withheld.length > 0) {
-    const names = withheld.map(([name]) => name).join(', ')
-    const options = withheld.map(([name, value]) => `--${isSecretVariable(name, value) ? 'secret' : 'env'} ${name}`)
-    terminal.warn(`The job may read ${names}, but does not get your value. If it should, add: ${options.join(' ')}`)
-  }
-  return { plain: new Map([...inherited, ...plain]), secrets }
+/** What a job may read of the variables that the user has not named for it. */
+export interface UnnamedVariables {
+  /** Numbers and switches of her shell or her environment. */
+  readonly inherited: ReadonlyMap<string, string>
+  /** The names of the others that have her yes. */
+  readonly allowed: readonly string[]
+  /** Her locale and time zone, which decide how a job sorts text, and reads numbers and dates. */
+  readonly locale: ReadonlyMap<string, string>
+  /** One line with the values that the job gets without her yes, except for the locale. */
+  readonly note: string | undefined
+  readonly lacks: readonly Lack[]
+}
+
+/** Where a job's variables are mentioned or set. */
+export interface VariableSources {
+  readonly texts: readonly string[]
+  readonly stored: StoredVariables
+  readonly declared: readonly DeclaredVariable[]
 }
 
 /**
- * Returns and prints the user's locale and time zone, which decide how a job sorts text, and reads numbers and dates.
- * A value that names neither is not sent. Without a locale, the job has none either.
+ * Finds the variables that a job's sources mention, that its environment stores, or that a project's file sets. Any value
+ * but a number or a switch may be a secret that a cloned project is after, so it needs a yes.
  */
-export function inheritLocale({ environment, terminal }: JobsDeps, named: NamedVariables): ReadonlyMap<string, string> {
+export function findUnnamedVariables(
+  { environment }: JobsDeps,
+  decisions: Decisions,
+  flags: VariableFlags,
+  { texts, stored, declared }: VariableSources,
+): UnnamedVariables {
   const { variables } = environment
+  const named = listNamedVariables(environment, flags)
+  const text = texts.join('\n')
+  const storedNames = stored.keys().filter((name) => NAME.test(name))
+  const read = [
+    ...new Set([...(withoutComments(text).match(MENTIONED_NAME) ?? []), ...READ_BY_RUNTIMES, ...storedNames]),
+  ].flatMap((name) => {
+    const value = variables[name] ?? stored.get(name)
+    const isProvided = SET_ON_WORKERS.test(name) || OF_THIS_COMPUTER.test(name) || named.has(name)
+    return !value || isProvided || decisions.get(['variable', name]) === false ? [] : [[name, value] as const]
+  })
+  const { harmless = [], others = [] } = Object.groupBy(read, (pair) => (isHarmless(...pair) ? 'harmless' : 'others'))
+  const unnamed = declared.filter(({ name }) => NAME.test(name) && !named.has(name))
+  const { locale, unknown } = readLocale(environment, named)
+
+  const reasons = new Map<string, string>()
+  for (const { name, value, source } of unnamed.filter((one) => !isHarmless(one.name, one.value))) {
+    const isOwn = variables[name] !== undefined && variables[name] !== value
+    reasons.set(name, `a variable that ${source} sets${isOwn ? ', and so does your shell' : ''}`)
+  }
+  for (const name of unknown)
+    reasons.set(name, `a variable that names no known ${name === 'TZ' ? 'time zone' : 'locale'}`)
+  for (const [name, value] of others) {
+    if (isSetByJob(text, name) || (!stored.has(name) && isSetByConda(variables, name, value))) continue
+    reasons.set(name, `${isSecretVariable(name, value) ? 'a secret' : 'a'} variable of yours that the job may read`)
+  }
+  const withDecision = (decision?: boolean) =>
+    [...reasons].filter(([name]) => decisions.get(['variable', name]) === decision)
+  const automatic = [
+    ...harmless.map((pair) => pair.join('=')),
+    ...unnamed
+      .filter(({ name, value }) => isHarmless(name, value))
+      .map((one) => `${one.name}=${one.value} from ${one.source}`),
+  ]
+  return {
+    inherited: new Map(harmless),
+    allowed: withDecision(true).map(([name]) => name),
+    locale,
+    note: automatic.length === 0 ? undefined : printable(`The job gets ${automatic.join(', ')}.`),
+    lacks: withDecision(undefined).map(([name, reason]) => ({
+      ...optionsFor(isSecretVariable(name, variables[name]) && name in variables ? '--secret' : '--env', name),
+      reason,
+      decide: (isYes) => decisions.record([[['variable', name], isYes]]),
+    })),
+  }
+}
+
+/** A comparison is no assignment, and a default does not replace the user's value. */
+function isSetByJob(text: string, name: string): boolean {
+  const assignment = new RegExp(`^[^#\\n]{0,200}(?<![$\\w]|\\$\\{)${name} ?(=(?!=)|<-)(?!.*\\b${name}\\b)`, 'm')
+  return assignment.test(text) && !new RegExp(`\\$\\{${name}:?[-=]|[([]["']${name}["']`).test(text)
+}
+
+/** Conda's packages set variables such as CC and CFLAGS, and do so in the job's environment too. */
+function isSetByConda(variables: Environment['variables'], name: string, value: string): boolean {
+  const prefix = variables['CONDA_PREFIX']
+  return (
+    Boolean(prefix) &&
+    (value.includes(`${prefix}/`) || /-conda(_cos\d)?-/.test(value) || `CONDA_BACKUP_${name}` in variables)
+  )
+}
+
+/** Without a locale, the job has none either. @returns also the variables whose values name no locale or time zone */
+function readLocale({ variables }: Environment, named: NamedVariables) {
   const values = new Map(LOCALE_VARIABLES.map((name) => [name, variables[name]]))
   // macOS has a locale that is only an encoding.
   if (values.get('LC_CTYPE') === 'UTF-8') values.set('LC_CTYPE', 'C.UTF-8')
@@ -240,13 +282,7 @@ export function inheritLocale({ environment, terminal }: JobsDeps, named: NamedV
   const { valid = [], invalid = [] } = Object.groupBy(present, ([name, value]) =>
     (name === 'TZ' ? isTimeZone(value) : LOCALE.test(value)) ? 'valid' : 'invalid',
   )
-  if (valid.length > 0)
-    terminal.note(`Using your locale and time zone: ${valid.map((pair) => pair.join('=')).join(', ')}.`)
-  for (const [name] of invalid) {
-    const kind = name === 'TZ' ? 'time zone' : 'locale'
-    terminal.warn(`The job does not get your ${name}, which is not a known ${kind}. If it should, add: --env ${name}`)
-  }
-  return new Map(valid)
+  return { locale: new Map(valid), unknown: invalid.map(([name]) => name).filter((name) => variables[name]) }
 }
 
 function findTimeZone(variable: string | undefined): string {

@@ -13,6 +13,7 @@ import type { Library } from '../laptop/libraries.ts'
 import { projectOnCluster, readSynced } from '../laptop/local-state.ts'
 import type { ListOptions, ProjectFiles } from '../laptop/project-files.ts'
 import { readProjectState } from '../laptop/project-state.ts'
+import { readWritten } from '../laptop/written-files.ts'
 
 /** A file or folder that a job gets beside the project's own files. */
 export interface Attachment extends OutsidePath {
@@ -64,7 +65,7 @@ const MAX_NAMED_LIBRARIES = 4
 
 const contains = (outer: string, inner: string) => matchLocations([outer])(followLinks(inner))
 
-/** Lists the project, and what --data names. @throws {CliError} usage, bad-file, declined, not-interactive */
+/** Lists the project, and what --data names. @throws {CliError} usage, bad-file */
 export async function listInput(deps: JobsDeps, gate: UploadGate, data: readonly string[]): Promise<JobInput> {
   const { root } = gate
   const start = followLinks(deps.environment.workingFolder)
@@ -87,14 +88,17 @@ export async function listInput(deps: JobsDeps, gate: UploadGate, data: readonly
     const name = pathBelow(root, path) ?? join(subfolder, basename(path))
     return { name, text, path, real: followLinks(path), reason: `${text} links to it`, kind: 'link' as const }
   })
-  await gate.consent.require(named.filter(({ path, real }) => isRedirected(root, path) && !contains(root, real)))
+  const { linked = [], typed = [] } = Object.groupBy(named, ({ path, real }) =>
+    isRedirected(root, path) && !contains(root, real) ? 'linked' : 'typed',
+  )
+  const allowed = new Set([...typed, ...gate.consent.require(linked)])
 
   const listedAt = deps.clock.now()
   const files = await listFiles(deps, gate, root, root, {
     // A link to the data, as in data -> /mnt/data, gives way to it too.
     isListed: (entry) => !named.some(({ name, real }) => name === entry && followLinks(join(root, name)) === real),
   })
-  const distinct = [...new Map(named.map((one) => [one.path, one])).values()]
+  const distinct = [...new Map(named.map((one) => [one.path, one])).values()].filter((one) => allowed.has(one))
   requireFreeNames(
     [...distinct, ...buckets].map(({ name }) => name),
     files,
@@ -150,7 +154,9 @@ export async function attach(
       folder,
       first.only ? gate.selectInstalled(folder, first.only) : single,
     )
-    const mounts = members.map(({ name, real, kind = chooseKind(gate, real, files) }) => ({
+    const sent = members.filter(({ real }) => !files.withheld.includes(relative(folder, real)))
+    if (sent.length === 0) continue
+    const mounts = sent.map(({ name, real, kind = chooseKind(gate, real, files) }) => ({
       name,
       kind,
       inner: relative(folder, real),
@@ -197,7 +203,7 @@ function chooseKind(gate: UploadGate, real: string, { bytes, fileCount }: Projec
 async function listFiles(deps: JobsDeps, gate: UploadGate, key: string, folder: string, options?: ListOptions) {
   const synced = await readSynced(deps, projectOnCluster(deps, gate.host, key))
   const { ignoredResults } = await readProjectState(deps, folder)
-  return gate.list(folder, { ...options, synced, included: ignoredResults })
+  return gate.list(folder, { ...options, synced, included: ignoredResults }, await readWritten(deps, folder))
 }
 
 function parseBucket(url: string): string {

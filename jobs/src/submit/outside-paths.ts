@@ -3,8 +3,8 @@ import { basename, dirname, isAbsolute, join, relative, resolve } from 'node:pat
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { followLinks, pathBelow, pathsIn, withParents } from '@muster/runtime/workstation/inspect-file.ts'
-import { IGNORE_FILE, isEnvironment, readIgnoreFile } from '../laptop/project-files.ts'
-import { type Script, withoutComments } from '../laptop/scripts.ts'
+import { IGNORE_FILE, isEnvironment, readIgnoreFile, readIgnoreRules } from '../laptop/project-files.ts'
+import { listImports, type Script, withoutComments } from '../laptop/scripts.ts'
 import { type Attachment, type JobInput, pathInJob } from './data.ts'
 
 /** Folders that a worker has its own version of, or that are mounted on both sides. /dev/shm has users' files. */
@@ -13,6 +13,10 @@ const OUTPUT_OPTION = /^(-o|--?(out|save|log|dest|result)[\w-]*)(=|$)/
 const ASSIGNMENT = /^(?:-*[\w.+-]+=)?/
 /** A string, or a part of one between slashes. */
 const QUOTED_NAME = /(?<=["'/])[^"'/\n]{1,255}(?=["'/])/g
+
+/** What a script needs to compute a path above its own folder. */
+const GOES_UP = /(?<!\.)\.\.(?![.\w])|\bparents?\b|\bpardir\b|dirname|show-toplevel|\bhere\(/
+const SYSTEM_PATH = /(?<![\w.})])\/(usr|s?bin|etc|dev|opt|proc|tmp|var)\/[^\s"']*/g
 
 const isInEnvironment = (path: string) => withParents(path).some(isEnvironment)
 
@@ -33,14 +37,13 @@ export function findOutsidePaths(
   const linked = files.outsideLinks
     .map((name): Attachment => ({ name, real: followLinks(join(root, name)), reason: `${name} links to it` }))
     .filter(({ real }) => isLocalTarget(real))
-  const ignored = readIgnoreFile(root).match(/^(\.\.|\/).*?(?=\r?$)/gm) ?? []
 
   function attach(path: string, reason: string): readonly Attachment[] {
     if (path.includes('\0') || !existsSync(path) || pathBelow(root, path) !== undefined) return []
     const real = followLinks(path)
     // Such as the ".." or the "/tmp" that is no input.
     const isGeneral = [root, home].some((inner) => pathBelow(real, inner) !== undefined) || statSync(real).mode & 0o1000
-    const isIgnored = ignored.some((line) => pathBelow(resolve(root, line), path) !== undefined)
+    const isIgnored = isListedAbove(root, path)
     if (isGeneral || isIgnored || isInEnvironment(path) || !isLocalTarget(real) || dirname(real) === '/') return []
     return pathBelow(root, real) === undefined && pathInJob(input, path) === undefined
       ? [{ name: relative(root, path), real, reason }]
@@ -57,18 +60,43 @@ export function findOutsidePaths(
 }
 
 /**
- * Lists the entries of the folder above a project whose names its scripts quote, and that the project itself lacks.
- * This is all that the text shows of a computed path, such as `HERE.parent / "data"` or `file.path("..", "data")`.
+ * Lists the entries of the folders above a project whose names its scripts quote or import, and that the project itself
+ * lacks. This is all that the text shows of a computed path, such as `HERE.parent / "data"` or `file.path("..", "data")`.
+ *
+ * @param folders - nearest first
  */
 export function findQuotedNeighbors(
-  { folder: root, subfolder }: JobInput,
+  input: JobInput,
   scripts: readonly Script[],
-): readonly string[] {
-  const quoted = new Set(scripts.flatMap(({ text }) => withoutComments(text).match(QUOTED_NAME) ?? []))
-  const isInProject = (name: string) => ['', subfolder].some((inner) => existsSync(join(root, inner, name)))
-  return pathsIn(dirname(root)).filter(
-    (path) => path !== root && quoted.has(basename(path)) && !isInProject(basename(path)) && !isEnvironment(path),
+  folders: readonly string[],
+): readonly Attachment[] {
+  const { folder: root, subfolder } = input
+  const texts = scripts.map(({ path, text }) => ({ path, text: withoutComments(text).replaceAll(SYSTEM_PATH, '') }))
+  if (!texts.some(({ text }) => GOES_UP.test(text))) return []
+  const users = new Map(
+    texts.flatMap(({ path, text }) => {
+      const modules = listImports(text).map((name) => name.replace(/\..*/, ''))
+      const names = [...(text.match(QUOTED_NAME) ?? []), ...modules.flatMap((name) => [name, `${name}.py`])]
+      return names.map((name) => [name, path] as const)
+    }),
   )
+  const isInProject = (name: string) => ['', subfolder].some((inner) => existsSync(join(root, inner, name)))
+  const neverCopied = readIgnoreRules()
+  return folders.flatMap(pathsIn).flatMap((path) => {
+    const [name, real] = [basename(path), followLinks(path)]
+    const user = users.get(name)
+    if (user === undefined || pathBelow(real, root) !== undefined || isInProject(name)) return []
+    users.delete(name)
+    if (neverCopied.ignores(name) || isListedAbove(root, path) || !isLocalTarget(real) || pathInJob(input, path))
+      return []
+    return { name: relative(root, path), real, reason: `${user} seems to use it` }
+  })
+}
+
+/** Whether a line of the project's {@link IGNORE_FILE}, such as `../drafts`, covers a path outside it. */
+function isListedAbove(root: string, path: string): boolean {
+  const lines = readIgnoreFile(root).match(/^(\.\.|\/).*?(?=\r?$)/gm) ?? []
+  return lines.some((line) => pathBelow(resolve(root, line), path) !== undefined)
 }
 
 /** Finds paths that start with `../`. Of a pattern or a template, only the folders before its first gap count. */
@@ -103,8 +131,8 @@ export function requireNamedInputs(input: JobInput, argv: readonly string[]): vo
     if (!statSync(path).isFile() || isInEnvironment(path) || files.links.has(name)) continue
     if (pathInJob(input, path) !== undefined || pathBelow(root, followLinks(path)) === undefined) continue
     throw new CliError('bad-file', printable(`The command names ${name}, which is not copied to the cluster`), {
-      hint: files.credentials.includes(name)
-        ? 'It looks like a credential. If the job needs it, add --copy-secret FILE.'
+      hint: files.withheld.includes(name)
+        ? `It may hold a secret. To send it, add ${files.credentials.includes(name) ? '--copy-secret' : '--allow'} FILE.`
         : `Add it with --data, or remove it from ${IGNORE_FILE}. If the job writes it, move the old one away.`,
     })
   }

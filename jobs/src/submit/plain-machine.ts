@@ -3,13 +3,13 @@ import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { fits, formatWorkerSizes, type WorkerSize } from '../cluster/resources.ts'
 import type { JobsDeps } from '../deps.ts'
 import { isPlainMachine, savePlainMachine } from '../laptop/local-state.ts'
-import type { SubmitFlags } from './plan-job.ts'
+import type { JobPlan, SubmitFlags } from './plan-job.ts'
 
 /** Checks that a job may run on a host without a batch system, and fits it. @throws {CliError} */
 export async function admitToMachine(
   deps: JobsDeps,
   host: string,
-  flags: SubmitFlags,
+  flags: SubmitFlags & Pick<JobPlan, 'mayUseGpu'>,
   sizes: readonly WorkerSize[],
 ): Promise<void> {
   await requireConsent(deps, host, flags.allowDirect === true)
@@ -20,7 +20,7 @@ export async function admitToMachine(
       hint: 'Request less. To combine several machines into a cluster, see "muster pair --cluster".',
     })
   }
-  if (flags.gpus === undefined && gpus > 0)
+  if (flags.gpus === undefined && gpus > 0 && flags.mayUseGpu)
     deps.terminal.note(
       `${host} has ${formatCount(gpus, 'GPU')}, which this job does not use. To use one, add --gpus 1.`,
     )

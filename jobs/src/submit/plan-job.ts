@@ -8,22 +8,14 @@ import type { Directives } from '../cluster/batch-system.ts'
 import { LOCALHOST } from '../cluster/local-connection.ts'
 import { readDirectives, splitDirectives } from '../cluster/slurm.ts'
 import type { JobsDeps } from '../deps.ts'
-import type { UploadGate } from '../laptop/gate.ts'
+import type { DecisionFlags } from '../laptop/consent.ts'
 import { IGNORE_HINT, isLarge } from '../laptop/project-files.ts'
 import { warnAboutHistory } from '../laptop/repository.ts'
 import type { CommandScan } from '../laptop/scripts.ts'
-import {
-  inheritLocale,
-  inheritVariables,
-  type JobVariables,
-  listNamedVariables,
-  readVariables,
-  reportDeclared,
-  warnAboutAssignments,
-} from '../laptop/variables.ts'
+import { findUnnamedVariables, type JobVariables, readVariables, warnAboutAssignments } from '../laptop/variables.ts'
 import { type JobInput, pathInJob } from './data.ts'
-import { isLocalTarget, warnAboutAbsolutePaths } from './outside-paths.ts'
-import { type InputPlan, planInput } from './plan-input.ts'
+import { isLocalTarget, requireNamedInputs, warnAboutAbsolutePaths } from './outside-paths.ts'
+import { type InputPlan, type InputRequest, planInput } from './plan-input.ts'
 import type { JobOptions } from './run-record.ts'
 import { planSamePath, type SamePath } from './same-path.ts'
 import { planSweep, type Sweep, type SweepFlags } from './sweep.ts'
@@ -36,6 +28,7 @@ export interface SubmitFlags extends JobOptions, SweepFlags {
   readonly yes?: boolean
   readonly allow?: readonly string[]
   readonly allowWrite?: readonly string[]
+  readonly without?: readonly string[]
   readonly accept?: readonly string[]
   readonly project?: string
 }
@@ -44,6 +37,8 @@ export interface SubmitFlags extends JobOptions, SweepFlags {
 export interface JobRequest {
   readonly argv: readonly string[]
   readonly flags: SubmitFlags
+  /** The options that answer questions. A repeated job's are only the new ones. @default flags */
+  readonly decisions?: DecisionFlags
   readonly isNotebook?: boolean
   /** The tasks of an earlier run that are repeated. */
   readonly retry?: { readonly run: string; readonly sweep: Sweep } | undefined
@@ -63,18 +58,39 @@ export interface JobPlan extends JobRequest, InputPlan {
   /** Whether it uses Slurm's job ID, as for a seed or a file name, so that two tasks must not share a job. */
   readonly needsOwnJob: boolean
   readonly samePath: SamePath | undefined
+  /** Whether its scripts mention a GPU, or a library that would use one. */
+  readonly mayUseGpu: boolean
 }
 
 const MPI_LAUNCHER = /^[^#\n]*\b(mpirun|mpiexec)\b/m
 
-/** Checks a job before the cluster is contacted, and says what will differ from running it here. @throws {CliError} */
-export async function planJob(deps: JobsDeps, host: string, request: JobRequest): Promise<JobPlan> {
+/**
+ * Checks a job before anything is uploaded, and asks about all that it would lack.
+ *
+ * @param update - fetches the results of the project's earlier jobs first
+ * @throws {CliError}
+ */
+export async function planJob(
+  deps: JobsDeps,
+  host: string,
+  request: JobRequest,
+  update: InputRequest['update'] = async () => [],
+): Promise<JobPlan> {
   const { terminal } = deps
   const folder = followLinks(deps.environment.workingFolder)
-  const { flags, isNotebook = false } = request
-  const planned = await planInput(deps, { host, argv: request.argv, flags, isNotebook })
+  const { flags, decisions = flags, isNotebook = false } = request
+  const planned = await planInput(deps, {
+    host,
+    argv: request.argv,
+    flags,
+    decisions,
+    isNotebook,
+    update,
+    review: async (plan) => findVariables(deps, request, plan).lacks,
+  })
   const { gate, input, software, scan } = planned
-  const given = await readVariables(deps, flags, software.storedVariables, software.declaredVariables)
+  if (input !== undefined) requireNamedInputs(input, software.argv)
+  const { variables, locale } = await planVariables(deps, request, planned)
   const directives = readDirectives(scan.entry?.text ?? '', flags.sbatch)
   const sweep = request.retry?.sweep ?? planTasks(folder, planned, { array: directives.array, ...flags })
   const ownScripts = scan.scripts.filter(({ isSubmitted }) => !isSubmitted)
@@ -90,12 +106,7 @@ export async function planJob(deps: JobsDeps, host: string, request: JobRequest)
   const hasSteps = hasRanks || hasSrun
   const samePath = await planSamePath(deps, host, gate.root, { ...flags, hasSteps })
 
-  const texts = [source, software.files.get('variables.sh') ?? '', ...scan.sources.map(({ text }) => text)]
-  // A retry has the values of its first attempt.
-  const variables = request.retry ? given : inheritVariables(deps, given, texts, software.storedVariables)
-  const named = listNamedVariables(deps.environment, flags)
-  const locale = inheritLocale(deps, named)
-  reportDeclared(deps, named, software.declaredVariables)
+  const texts = listTexts(request, planned)
   if (lacksValue) terminal.note('The command has no {}, so each value becomes its last argument.')
   if (hasRanks && !hasSrun && !MPI_LAUNCHER.test(source))
     terminal.note('The command starts once, on the first worker. To use all of them, it must call mpirun or srun.')
@@ -114,7 +125,7 @@ export async function planJob(deps: JobsDeps, host: string, request: JobRequest)
       samePath !== undefined,
     ))
       terminal.warn(warning)
-  if (input !== undefined) await reviewInput(deps, gate, input, request)
+  if (input !== undefined) await reviewInput(deps, input, request)
   for (const note of software.notes) terminal.note(note)
   const hasShape = directives.options.keys().some((name) => /^(nodes|n?tasks|cpus)/.test(name))
   // mpirun starts one process for each of Slurm's tasks, and would refuse to use the CPUs of a single one.
@@ -131,8 +142,34 @@ export async function planJob(deps: JobsDeps, host: string, request: JobRequest)
     locale,
     hasSteps,
     samePath,
+    mayUseGpu: texts.some((text) => /cuda|gpu|nvidia|torch|jax|tensorflow|keras|cupy/i.test(text)),
     needsOwnJob: usesJobId(texts, directives),
   }
+}
+
+function findVariables(deps: JobsDeps, request: JobRequest, plan: InputPlan) {
+  const { storedVariables: stored, declaredVariables: declared } = plan.software
+  return findUnnamedVariables(deps, plan.gate.decisions, request.flags, {
+    texts: listTexts(request, plan),
+    stored,
+    declared,
+  })
+}
+
+async function planVariables(deps: JobsDeps, request: JobRequest, plan: InputPlan) {
+  const { flags, retry } = request
+  const { inherited, allowed, locale, note } = findVariables(deps, request, plan)
+  const named = { ...flags, env: [...allowed, ...(flags.env ?? [])] }
+  const given = await readVariables(deps, named, plan.software.storedVariables, plan.software.declaredVariables)
+  // A retry has the numbers of its first attempt.
+  if (retry !== undefined) return { variables: given, locale }
+  if (note !== undefined) deps.terminal.note(note)
+  return { variables: { ...given, plain: new Map([...inherited, ...given.plain]) }, locale }
+}
+
+/** Returns all that the job is seen to run. */
+function listTexts({ argv }: JobRequest, { software, scan }: InputPlan): readonly string[] {
+  return [argv.join(' '), software.files.get('variables.sh') ?? '', ...scan.sources.map(({ text }) => text)]
 }
 
 /** @param folder - where the command starts */
@@ -188,7 +225,7 @@ function requireCompleteData({ datasets }: JobInput): void {
         'bad-file',
         printable(`${withheld.name} leads to ${join(folder, withheld.inner)}, which is never copied`),
         {
-          hint: 'If it is a credential that the job needs, add --copy-secret FILE. Otherwise list it in .musterignore.',
+          hint: 'If the job does not need it, list it in .musterignore.',
         },
       )
     }
@@ -201,18 +238,9 @@ function requireCompleteData({ datasets }: JobInput): void {
   }
 }
 
-async function reviewInput(deps: JobsDeps, gate: UploadGate, input: JobInput, { flags }: JobRequest): Promise<void> {
+async function reviewInput(deps: JobsDeps, input: JobInput, { flags }: JobRequest): Promise<void> {
   const { terminal, signal } = deps
   requireCompleteData(input)
-  const inData = input.datasets.flatMap(({ files, mounts }) =>
-    files.credentials.map((path) => join(mounts[0]?.name ?? '', path)),
-  )
-  const inProject = input.files.credentials.filter((path) => !gate.isEnvFile(path))
-  const credentials = printable([...inProject, ...inData, ...gate.withheld].join(', '))
-  if (credentials !== '')
-    terminal.warn(`Credentials are not copied: ${credentials}. If the job needs one, add --copy-secret FILE.`)
-  if (input.subfolder !== '')
-    terminal.note(printable(`The project is ${input.folder}, and the job starts in ${input.subfolder}.`))
   const { bytes, fileCount, sizes } = input.files
   if (flags.yes === true || !isLarge(input.files)) return
   const largest = [...sizes].toSorted(([, left], [, right]) => right - left).slice(0, 3)

@@ -12,12 +12,12 @@ import { plain } from '../cluster/plain.ts'
 import type { Requests, ResultOf } from '../cluster/requests.ts'
 import { explainMisfit, fits, formatWorkerSizes, parseWorkerSize } from '../cluster/resources.ts'
 import type { Run, RunInfo } from '../cluster/runs.ts'
-import { formatJobCommand, readSiteOptions, rememberCluster } from '../cluster/select-cluster.ts'
+import { readSiteOptions, rememberCluster } from '../cluster/select-cluster.ts'
 import { slurm } from '../cluster/slurm.ts'
 import type { JobsDeps } from '../deps.ts'
 import { findLibraries, type Library } from '../laptop/libraries.ts'
 import { projectOf, projectOnCluster, removeUpload, saveStore, withFolderLock } from '../laptop/local-state.ts'
-import { listUnfetched, saveUnfetched } from '../laptop/unfetched.ts'
+import { saveUnfetched } from '../laptop/unfetched.ts'
 import { recordVariables } from '../laptop/variables.ts'
 import { explainCommand } from '../software/explain-failure.ts'
 import { attachLibraries } from './data.ts'
@@ -134,7 +134,7 @@ async function withSiteOptions(deps: JobsDeps, host: string, plan: JobPlan): Pro
 async function prepare(
   deps: JobsDeps,
   connection: Connection,
-  { flags, gate, software, input }: JobPlan,
+  { flags, gate, software, input, mayUseGpu }: JobPlan,
 ): Promise<Site> {
   const { host } = connection
   const project = projectTarget(projectOnCluster(deps, host, gate.root))
@@ -152,9 +152,6 @@ async function prepare(
     })
   }
   const { isManaged } = found
-  // Those have been named already.
-  const pending = (await listUnfetched(deps)).filter((one) => one.host === host && (one.pending || one.isLost))
-  const unfetched = found.unfetched.filter((job) => !pending.some((one) => one.job === job))
   for (const notice of found.notices) deps.terminal.warn(printable(notice))
   if (!found.hasRsync)
     throw new CliError('job-rejected', `${host} has no rsync`, {
@@ -178,19 +175,13 @@ async function prepare(
     deps.terminal.warn(`The job runs ${name}, which is neither on ${host} nor in the job's software. ${advice}`)
   }
   await saveStore(deps, host, found.isDefaultStore ? undefined : found.store)
-  if (unfetched.length > 0 && flags.copy !== false) {
-    const fetch = await formatJobCommand(deps, host, `logs ${unfetched.at(-1)}`)
-    deps.terminal.warn(
-      `This job does not get the results of job ${unfetched.slice(-5).join(', ')}, which you have not fetched: ${fetch}`,
-    )
-  }
   const workers = found.workers.map(parseWorkerSize)
   const { problem, remedy } = explainMisfit(flags, workers)
   const hint =
     workers.length === 0
       ? 'Slurm knows no workers yet. If the cluster has just started, try again in a minute.'
       : `Its workers have ${formatWorkerSizes(workers)}. ${remedy}`
-  if (found.batch === 'plain') await admitToMachine(deps, host, flags, workers)
+  if (found.batch === 'plain') await admitToMachine(deps, host, { ...flags, mayUseGpu }, workers)
   else if (workers.length > 0 && !workers.some((worker) => fits(flags, worker))) {
     const message = `No worker of ${host} ${problem}`
     if (isManaged) throw new CliError('job-rejected', message, { hint })

@@ -5,6 +5,7 @@ import { listRuns, type Run } from '@muster/jobs/cluster/runs.ts'
 import { connectToCluster, formatJobCommand } from '@muster/jobs/cluster/select-cluster.ts'
 import type { JobsDeps } from '@muster/jobs/deps.ts'
 import { projectOf } from '@muster/jobs/laptop/local-state.ts'
+import { fetchEarlierResults } from '@muster/jobs/results/earlier-results.ts'
 import { finishJob } from '@muster/jobs/results/finish.ts'
 import { type FollowOptions, followJob } from '@muster/jobs/results/follow.ts'
 import { planJob, type SubmitFlags } from '@muster/jobs/submit/plan-job.ts'
@@ -61,13 +62,10 @@ async function findOrSubmit(deps: JobsDeps, connection: Connection, flags: Flags
     terminal.note(`Returning to this folder's notebook, job ${running.job}. It keeps its files and resources.`)
     return running
   }
-  // Otherwise the new notebook would start without the work of one that ended while the laptop was closed.
-  const quiet = { ...deps, terminal: { ...terminal, printJson: () => undefined } }
-  for (const ended of own.filter(({ hasFiles }) => hasFiles).toReversed())
-    await finishJob(quiet, connection, ended, ended.status, { yes: flags.yes })
   const argv = ['bash', '-c', 'exec bash "$MUSTER_RUN/program/shell/notebook.sh"']
   const request = { argv, flags: { time: DEFAULT_HOURS * 60, ...flags }, isNotebook: true }
-  const run = await submitJob(deps, connection, await planJob(deps, connection.host, request))
+  const plan = await planJob(deps, connection.host, request, fetchEarlierResults(deps, connection, flags))
+  const run = await submitJob(deps, connection, plan)
   const limit = flags.time === undefined ? ` It ends after ${DEFAULT_HOURS} hours at the latest.` : ''
   terminal.note(`Submitted job ${run.job} to ${connection.host}.${limit}`)
   return run

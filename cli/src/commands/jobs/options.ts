@@ -52,14 +52,23 @@ export function addSubmitOptions(command: Command, defaultTime: string): Command
       .option('--data <path>', 'Read-only input that jobs share: a path or s3://BUCKET/PREFIX (repeatable)', repeated)
       .option(
         '--env <name>',
-        'Pass a variable, or set one with NAME=VALUE. Only numbers and switches are recorded (repeatable)',
+        'Pass a variable (remembered), or set one with NAME=VALUE. Only numbers and switches are recorded (repeatable)',
         repeated,
       )
-      .option('--secret <name>', 'Pass a variable, or prompt for it, and never record it (repeatable)', repeated)
-      .option('--copy-secret <file>', 'Copy this file although it looks like a credential (repeatable)', repeated)
+      .option(
+        '--secret <name>',
+        'Pass a variable, or prompt for it, and never record its value (repeatable, remembered)',
+        repeated,
+      )
+      .option('--copy-secret <file>', 'Send a file that looks like a credential (repeatable, remembered)', repeated)
       .option(
         '--allow <path>',
-        'Let this project send its .env, or a package or data from outside it (repeatable, remembered)',
+        'Send a .env, settings or code that git ignores, or a path outside the project (repeatable, remembered)',
+        repeated,
+      )
+      .option(
+        '--without <name>',
+        'Answer no: run without this variable, path or job-ID (repeatable, remembered)',
         repeated,
       )
       .option('--same-path', "Run at this computer's path of the project, as MLflow and CMake need (remembered)")

@@ -5,6 +5,8 @@ import { connectToCluster, formatJobCommand } from '@muster/jobs/cluster/select-
 import type { JobsDeps } from '@muster/jobs/deps.ts'
 import { updateUnfetched } from '@muster/jobs/laptop/unfetched.ts'
 import { requireUnrecorded } from '@muster/jobs/laptop/variables.ts'
+import { fetchEarlierResults } from '@muster/jobs/results/earlier-results.ts'
+import { fetchFinished } from '@muster/jobs/results/fetch-finished.ts'
 import { finishJob } from '@muster/jobs/results/finish.ts'
 import { type FollowOptions, followJob } from '@muster/jobs/results/follow.ts'
 import { readSummary } from '@muster/jobs/results/summary.ts'
@@ -40,10 +42,11 @@ Examples:
   muster run --nodes 2 --cpus 8 --time 2h -- mpirun ./simulate
   muster run --gpus 1 -- bash
 
-Copies this project to the cluster, except for credentials and what .musterignore lists,
-installs the packages that you have, and runs the command there. What the job writes or
-deletes then happens to your folder, but never to a file that you have changed. Code and
-settings in your own folders need your yes. The next job gets what you then have.
+Copies this project to the cluster, except for what .musterignore lists, installs the
+packages that you have, and runs the command there. It asks once before it sends what may
+be a secret, or is outside the project. What the job writes or deletes then happens to
+your folder, but never to a file that you have changed. Code needs your yes. The next job
+gets what you then have.
 
 The exit code is the command's, or 125 if its software or data cannot be set up. If you
 close your laptop, the job keeps running: continue with "muster logs".`
@@ -89,7 +92,7 @@ async function run(deps: JobsDeps, argv: readonly string[], flags: Flags): Promi
   await using connection = await connectToCluster(announcingJob(deps, flags), flags.cluster)
   const { host } = connection
   const request = flags.retry === undefined ? { argv, flags } : await planRetry(deps, connection, argv, flags)
-  const plan = await planJob(deps, host, request)
+  const plan = await planJob(deps, host, request, fetchEarlierResults(deps, connection, flags))
   const streams = chooseStreams(deps, plan, flags)
   const submitted = await submitJob(deps, connection, plan, streams)
   const { job } = submitted
@@ -124,17 +127,22 @@ async function planRetry(
   if (retriedAs !== undefined && Number(retriedAs) > Number(flags.retry))
     return await planRetry(deps, connection, argv, { ...flags, retry: retriedAs })
   requireUnrecorded(job, record.unrecorded, flags)
-  const lists = (['data', 'env', 'secret', 'copySecret', 'sbatch'] as const).map(
-    (list) => [list, [...(options[list] ?? []), ...(flags[list] ?? [])]] as const,
-  )
+  const lists = (['data', 'env', 'secret', 'sbatch'] as const).map((list) => {
+    const recorded = (options[list] ?? []).filter((value) => !flags.without?.includes(value.replace(/=.*/s, '')))
+    return [list, [...recorded, ...(flags[list] ?? [])]] as const
+  })
   const copy = options.copy !== false && flags.copy !== false
   const request = {
     argv: argv.length > 0 ? argv : record.command,
     flags: { ...options, ...flags, ...Object.fromEntries(lists), copy },
+    // She may have withdrawn a yes since.
+    decisions: flags,
   }
   if (sweep === undefined) return request
   // Its results decide where those of the repeated tasks go.
-  if (endOf(earlier.status) === undefined || earlier.hasFiles) {
+  if (earlier.hasFiles) await fetchFinished(deps, connection, record.root ?? record.folder, flags)
+  const { status, hasFiles } = earlier.hasFiles ? await findRun(deps, connection, job) : earlier
+  if (endOf(status) === undefined || hasFiles) {
     throw new CliError('usage', `The results of job ${job} have not been fetched yet`, {
       hint: `First run: ${await formatJobCommand(deps, connection.host, `logs ${job}`)}`,
     })
