@@ -195,13 +195,13 @@ source.registry = "https://pypi.org/simple"`
     ['bin/activate', 'export EPOCHS="3"\nexport MODE=fast\nexport PGPASS=hush\nexport PATH=/a'],
     ['conda-meta/state', JSON.stringify({ env_vars: { EPOCHS: '3', MODE: 'fast', PGPASS: 'hush', 'A;B': '1' } })],
   ])('gives the job only the numbers that %s stores, and what she names', async (path, text) => {
-    const { write, install, plan, printed } = setUp()
+    const { write, install, plan } = setUp()
     install('local/.venv', 'six')
     write({ [`local/.venv/${path}`]: text, 'local/run.sh': '. .venv/bin/activate' })
-    const { variables, software } = await plan('sh run.sh')
+    await expect(plan('sh run.sh')).rejects.toThrow(/would lack MODE .*, PGPASS /)
+    const { variables, software } = await plan('sh run.sh', { without: ['MODE', 'PGPASS'] })
     expect([[...variables.plain], variables.secrets.size]).toEqual([[['EPOCHS', '3']], 0])
     expect([...software.files.values()].join()).not.toMatch(/fast|hush/)
-    expect(printed()).toContain('may read MODE, PGPASS, but')
     expect((await plan('sh run.sh', { env: ['MODE'] })).variables.secrets.get('MODE')?.reveal()).toBe('fast')
   })
 
@@ -282,7 +282,7 @@ describe('a planted environment', () => {
     const { root, write, install, plan } = setUp()
     write({ 'private/diary': '', 'letters/a': '', [`local/.venv/${SITE}/more.pth`]: join(root, 'letters') })
     install('local/.venv', 'lib', { url: pathToFileURL(join(root, 'private')), dir_info: { editable: true } })
-    await expect(plan()).rejects.toThrow(/private \(the source of lib\).*letters/)
+    await expect(plan()).rejects.toThrow(/private \(.*the source of lib\).*letters/)
   })
 
   test.each([true, false])('sends nothing that its record or its links lead to (editable: %s)', async (editable) => {
@@ -323,12 +323,13 @@ describe('a project that poses as an environment', () => {
   )
 
   test("sends no credential and no ignored file as a package's", async () => {
-    const { root, write, install, plan, printed } = setUp()
+    const { root, write, install, plan } = setUp()
     install('local', 'lib', EDITABLE(root), ['.env', '../../../bin/deploy', '../../../bin/fit'])
     write({ [`local/${SITE}/.env`]: 'hush', 'local/bin/deploy': '#!hush', 'local/bin/fit': '#!python' })
     write({ 'local/.musterignore': 'bin/deploy' })
-    expect(Object.keys((await plan('./bin/python')).runFiles)).toEqual(['@SITE@/lib.py', 'bin/fit'])
-    expect(printed()).toMatch(/not copied:.*site-packages\/\.env/s)
+    await expect(plan('./bin/python')).rejects.toThrow(/would lack \S+site-packages\/\.env/)
+    const { runFiles } = await plan('./bin/python', { without: [`${SITE}/.env`] })
+    expect(Object.keys(runFiles)).toEqual(['@SITE@/lib.py', 'bin/fit'])
   })
 
   test('is refused if it lies among the packages', async () => {

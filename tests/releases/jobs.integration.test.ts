@@ -23,7 +23,7 @@ describe.each(RELEASES)('the jobs that Muster $version has left', { tags: ['rsyn
       { job: '1', state: 'COMPLETED', hasResults: true },
     ])
     write({ 'local/notes.txt': 'edited\n' })
-    expect(await muster(['logs', '1'])).toMatchObject({ code: 0, stdout: 'data\n' })
+    expect(await muster(['logs', '1'])).toMatchObject({ code: 3, stdout: 'data\n' })
     const names = ['result.txt', 'table.csv', 'notes.txt', 'notes.job-1.txt']
     expect(names.map((name) => read(`local/${name}`))).toEqual(['data\n', 'data\n', 'edited\n', 'job\n'])
     expect(JSON.parse((await muster(['jobs', '--json'])).stdout).jobs[1].hasResults).toBe(false)
@@ -68,6 +68,6 @@ describe('a job with a damaged file', { tags: ['rsync', 'python3'] }, () => {
     const { code, stderr } = await muster(['logs', '1'])
     expect(code).not.toBe(0)
     expect(stderr).toContain(problem)
-    await run('true')
+    await run('true', '--without', 'job-1')
   })
 })

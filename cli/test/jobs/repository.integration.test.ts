@@ -26,7 +26,12 @@ function createRepository(commands: string) {
     'local/.env': 'A=hush',
   })
   shell(`git init -b main; git add .; git commit -m First; next() { git commit --allow-empty -m $1; }; ${commands}`)
-  return { ...cluster, shell }
+  const muster = ([command = '', ...args]: readonly string[], folder = 'local') => {
+    const decision = command === 'run' ? ['--without', join(root, folder.replace(/\/.*/, ''), '.env')] : []
+    return cluster.muster([command, ...decision, ...args], folder)
+  }
+  const run = (script: string, ...options: readonly string[]) => cluster.run(script, '--without', '.env', ...options)
+  return { ...cluster, shell, muster, run }
 }
 
 describe("a job's repository", { tags: ['git', 'rsync', 'python3'] }, () => {
@@ -89,8 +94,9 @@ describe("a job's repository", { tags: ['git', 'rsync', 'python3'] }, () => {
   test.each(['checkout -- large', 'reset --hard'])(
     'her edit outlasts "%s" by a git that is not the one on the PATH, until she names the file',
     async (restore) => {
-      const { run, shell, muster } = createRepository('seq 200000 >large; git add .; next 2; echo mine >>large')
-      const { stdout, stderr } = await run(`/usr/bin/git ${restore} || rm data; ls`, '--accept', '.', '--yes')
+      const { shell, muster } = createRepository('seq 200000 >large; git add .; next 2; echo mine >>large')
+      const script = `/usr/bin/git ${restore} || rm data; ls`
+      const { stdout, stderr } = await muster(['run', '--accept', '.', '--yes', '--', 'sh', '-ec', script])
       expect([stdout, shell('tail -n 1 large; ls')]).toEqual(['sub\n', 'mine\nlarge\nsub\n'])
       expect(stderr).toContain('--accept large')
       await muster(['logs', '--accept', 'large'])
@@ -104,7 +110,7 @@ describe("a job's repository", { tags: ['git', 'rsync', 'python3'] }, () => {
   ])('a placeholder does not arrive after: %s', async (restore) => {
     const edit = 'seq 200000 >large; echo 1 >gone; git add .; next 2; rm gone; echo mine >>large'
     const { run, shell } = createRepository(edit)
-    expect((await run(restore, '--accept', '.')).stderr).toMatch(/placeholder.*: gone, large/)
+    await expect(run(restore, '--accept', '.')).rejects.toThrow(/placeholder.*: gone, large/)
     expect(shell('tail -n 1 large; test ! -e gone')).toBe('mine\n')
   })
 

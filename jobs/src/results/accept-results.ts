@@ -9,6 +9,7 @@ import type { JobsDeps } from '../deps.ts'
 import { withFolderLock } from '../laptop/local-state.ts'
 import { CACHE_NAMES, matchIgnored, stampOf } from '../laptop/project-files.ts'
 import { identify, readProjectState, statsOf, updateProjectState } from '../laptop/project-state.ts'
+import { recordWritten } from '../laptop/written-files.ts'
 import { applyDeletions, type Deletions, type Given, planDeletions } from './delete-files.ts'
 import { gainsExecution, isSame, type Merge, type MergeInput, mergeResults } from './merge-results.ts'
 import { countByFolder } from './report-results.ts'
@@ -236,6 +237,8 @@ async function apply(deps: JobsDeps, review: Review, decision: Decision): Promis
   const applied = applyDeletions(delivery, deleted, trash)
   const given = new Set(delivery.versions.keys().filter((path) => !delivery.interim?.has(path)))
   const merged = await mergeResults({ ...delivery, given, stamps: new Map([...delivery.stamps, ...replaceable]) })
+  const written = [...merged.arrived.keys(), ...merged.conflicts.map(({ savedAs }) => savedAs)]
+  await recordWritten(deps, folder, written, delivery.stamps)
 
   const { once = [], always = [] } = Object.groupBy(decision.refused, ({ reason }) => (reason ? 'always' : 'once'))
   const named = [...(once.length > MAX_NAMED ? [{ path: '' }] : once), ...always]
