@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { globSync } from 'node:fs'
+import { existsSync, globSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { createCluster } from './cluster.ts'
@@ -25,6 +25,37 @@ function setUp(variables: NodeJS.ProcessEnv = {}) {
 }
 
 describe('software that is there already', { tags: ['rsync', 'python3', 'slow'] }, () => {
+  test("on localhost is used as it is, and an editable package is the job's copy", async () => {
+    const { root, write, read, start, createVenv } = setUp({ MUSTER_CLUSTER: 'localhost' })
+    const site = createVenv('local/.venv', 'print("fit")')
+    const activation = read('local/.venv/bin/activate')
+    write({
+      [`${site}/study.pth`]: `${root}/local/src\n`,
+      'local/src/study.py': 'import fit; print(__file__)',
+      'local/requirements.txt': 'lacking',
+    })
+    write({ 'local/.venv/bin/study': `#!${root}/local/.venv/bin/python\nimport study` }, 0o755)
+    const script =
+      'study; .venv/bin/python -I -m study; uv run --frozen -m study; . .venv/bin/activate; python -m study'
+    const first = await start('--', 'sh', '-ec', script)
+    expect(first.stdout, first.stderr).toMatch(/^(fit\n.*\/muster-runs\/.*\/study\.py\n){4}$/)
+    expect([read('local/.venv/bin/activate'), existsSync(join(root, 'local/src/__pycache__'))]).toEqual([
+      activation,
+      false,
+    ])
+
+    rmSync(join(root, site, 'study.pth'))
+    const second = await start('--', '.venv/bin/python', '-c', 'import sys; print(sys.prefix)')
+    expect(second.stdout, second.stderr).toBe(`${root}/local/.venv\n`)
+  })
+
+  test('on localhost stays visible to a job at her path', { tags: ['namespaces'] }, async () => {
+    const { root, start, createVenv } = setUp({ MUSTER_CLUSTER: 'localhost' })
+    createVenv('local/.venv', 'import os; print(os.getcwd())')
+    const { stdout, stderr } = await start('--same-path', '--', '.venv/bin/python', '-m', 'fit')
+    expect(stdout, stderr).toBe(`${root}/local\n`)
+  })
+
   test('on a machine without internet is named by the first error, and remembered until she undoes that', async () => {
     const { root, write, start, createVenv } = setUp()
     createVenv('cluster/first', 'print("first")')

@@ -2,8 +2,10 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { formatFirst } from '@muster/protocol/format/count.ts'
+import { LOCALHOST } from '../../cluster/local-connection.ts'
 import { isEnvironment } from '../../laptop/project-files.ts'
-import type { Choice, Recipe } from '../recipe.ts'
+import { useThisComputer } from '../existing.ts'
+import { type Choice, emptyRecipe, type Recipe } from '../recipe.ts'
 import { type InstalledEnvironment, readEnvironment } from './environment.ts'
 import { type FoundEnvironment, findEnvironment } from './find-environment.ts'
 import { findPythonName, isPythonPath, readDefaultPython } from './imports.ts'
@@ -43,7 +45,11 @@ export function chooseInstalled(
 ): Choice | undefined {
   const found = synced ?? findUsedEnvironment(job)
   if (found === 'elsewhere') return undefined
-  return reproduceUsed(job, recipe, found, path, read)
+  const reproduce = (target: Recipe) => reproduceUsed(job, target, found, path, read)
+  // A notebook needs an environment to add its kernel to.
+  if (job.laptop.gate.host !== LOCALHOST || (job.isNotebook && !found)) return reproduce(recipe)
+  const needsFile = !found && path !== undefined && reproduce(emptyRecipe()) === undefined
+  return needsFile ? undefined : useThisComputer(job, recipe, found)
 }
 
 function reproduceUsed(
