@@ -6,11 +6,11 @@ if ! lab=$(command -v "${MUSTER_JUPYTER:-jupyter-lab}"); then
   echo 'The image has no jupyter-lab. Use one that has, or leave out --container.' >&2
   exit 125
 fi
-runtime=$MUSTER_RUN/runtime
+# Each kernel gets its sockets there, and their paths must be short.
+runtime=$(mktemp -d /tmp/muster-notebook.XXXXXX)
 export JUPYTER_RUNTIME_DIR=$runtime JUPYTER_TOKEN_FILE=$runtime/token
 unset JUPYTER_TOKEN
-rm -rf "$runtime" "$MUSTER_RUN/notebook"
-mkdir -m 700 "$runtime"
+rm -f "$MUSTER_RUN/notebook"
 od -An -N24 -tx1 /dev/urandom | tr -d ' \n' >"$JUPYTER_TOKEN_FILE"
 # A kernel sees what `%pip install` adds only if this folder existed at its start.
 [[ ${PYTHONUSERBASE-} != "$MUSTER_RUN"/* ]] || mkdir -p "$(python -m site --user-site)"
@@ -20,10 +20,9 @@ od -An -N24 -tx1 /dev/urandom | tr -d ' \n' >"$JUPYTER_TOKEN_FILE"
     kill -0 $$
     sleep 0.5
   done
-  echo "$port $(<"$JUPYTER_TOKEN_FILE")" >"$runtime/address"
-  mv "$runtime/address" "$MUSTER_RUN/notebook"
+  echo "$port $(<"$JUPYTER_TOKEN_FILE")" >"$MUSTER_RUN/notebook.new"
+  mv "$MUSTER_RUN/notebook.new" "$MUSTER_RUN/notebook"
 ) >/dev/null 2>&1 &
-# On a loopback port, the worker's other users could read what a kernel prints. Socket paths are short, hence /tmp.
-sockets=$(mktemp -d /tmp/muster-kernels.XXXXXX)
-exec "$lab" --KernelManager.transport=ipc "--KernelManager.ip=$sockets/kernel" \
+# On a loopback port, the worker's other users could read what a kernel prints.
+exec "$lab" --KernelManager.transport=ipc \
   --no-browser --allow-root --ip=127.0.0.1 --port=$((20000 + RANDOM % 10000))
