@@ -6,8 +6,8 @@ import {
   parseGpus,
   parseTime,
   parseWorkerSize,
-  requireWholeGpus,
 } from '../src/cluster/resources.ts'
+import { managedSlurm, readDirectives, slurm } from '../src/cluster/slurm.ts'
 
 test('durations need units', () => {
   expect(['90s', '2h', '1d12h', '02:30:00', '1-00:00:01'].map(parseTime)).toEqual([2, 120, 2160, 150, 1441])
@@ -37,7 +37,18 @@ test('a share of a GPU is above 0 and below 1', () => {
   for (const text of ['0', '0.0', '1.5', '0,5', '1/4']) expect(() => parseGpus(text)).toThrow('such as 0.25')
 })
 
-test('a batch system refuses a share, and names what works', () => {
-  expect(() => requireWholeGpus('Slurm', { gpus: 'a100:0.5' })).toThrow('a share of a GPU from Slurm')
-  expect(() => requireWholeGpus('Slurm', { gpus: 'a100:2' })).not.toThrow()
+test.each([
+  ['0.25', 'shard:15'],
+  ['0.1', 'shard:6'],
+  ['0.333', 'shard:20'],
+  ['a100:.5', 'shard:a100:30'],
+  ['a100:2', 'gpu:a100:2'],
+])("--gpus %s is --gres=%s on Muster's Slurm", (gpus, gres) => {
+  expect(managedSlurm.submitOptions({ name: 'a', gpus }, readDirectives(''))).toContain(`--gres=${gres}`)
+})
+
+test("another site's Slurm gets only whole GPUs", () => {
+  const submit = (gpus: string) => slurm.submitOptions({ name: 'a', gpus }, readDirectives(''))
+  expect(() => submit('a100:0.5')).toThrow('a share of a GPU')
+  expect(submit('a100:2')).toContain('--gres=gpu:a100:2')
 })

@@ -320,10 +320,10 @@ test('host keys survive down and up, unless a device has been removed or new sec
   expect(await survives(down, [...up, '--rotate-secrets'])).toBe(false)
 })
 
-test('adding a user names the default time limit, the monthly maximum, and how to set a budget', async () => {
+test('adding a user names the monthly maximum, and how to set a budget', async () => {
   define('', 'users: []')
   await succeed(tryUp())
   expect(
     await succeed(muster('cluster', 'user', 'add', 'lab', 'emmy', '--key', sshKeyOf('emmy'), '--no-wait')),
-  ).toMatch(/without --time after one day.*7\.30 EUR a month.*currency: EUR, per: month/s)
+  ).toMatch(/7\.30 EUR a month.*currency: EUR, per: month/s)
 })

@@ -10,6 +10,7 @@ import { createSlurmQueue } from '@muster/vm-agent/batch/slurm/queue.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { TESTED_RELEASES } from '../run/variant.ts'
 import { type StockMachine, startStockMachine } from '../stock-images/stock-machine.ts'
+import { untilTrue } from '../stock-images/test-packages.ts'
 import { until } from '../until.ts'
 import { withSlurmInstalled } from './packages.ts'
 
@@ -61,6 +62,8 @@ describe.each(TESTED_RELEASES)(
       ['', {}],
       ['--gres=gpu', { gpus: { count: 1 } }],
       ['--gres=gpu:t4:2', { gpus: T4 }],
+      ['--gres=shard:15', { gpus: { count: 0.25 } }],
+      ['--gres=shard:t4:30', { gpus: { count: 0.5, model: 't4' } }],
       ['--gpus=2', { gpus: { count: 2 } }],
       ['--gpus=4', { machines: 2, gpus: { count: 2 } }],
       ['--gpus-per-node=t4:1', { gpus: { count: 1, model: 't4' } }],
@@ -87,6 +90,7 @@ describe.each(TESTED_RELEASES)(
       [`--constraint='big|south'`, 425],
       ['--gpus=1', 841],
       ['--gres=gpu:t4:2', 841],
+      ['--gres=shard:15', 841],
       ['--constraint=big', 1683],
       ['--constraint=big,south', 1683],
       ['--constraint=big --nodes=2', 1683],
@@ -127,6 +131,27 @@ describe.each(TESTED_RELEASES)(
       expect(await head.must('srun --quiet -D / --mem=10M --gpus=2 printenv CUDA_VISIBLE_DEVICES </dev/null')).toBe(
         '0,1',
       )
+    })
+
+    test('two halves share a card, and a worker that registered without shards gets them', async () => {
+      const isIdle = `[ "$(sinfo --noheader --nodes=${SETUP.name} --format=%T)" = idle ]`
+      await untilTrue(head, isIdle)
+      await worker.must('systemctl stop slurmd')
+      await head.must(`scontrol delete NodeName=${SETUP.name}`)
+      // As 0.5.0 started it.
+      await worker.must(`sed -i /Name=shard/d /etc/slurm/gres.conf
+        systemd-run --unit=former /usr/sbin/slurmd -D -Z --conf 'CPUs=2 RealMemory=100 Gres=gpu:t4:2'`)
+      await untilTrue(head, isIdle)
+      await worker.must('systemctl stop former; systemctl start slurmd')
+      await untilTrue(head, isIdle)
+
+      await head.must(
+        `sbatch -D / -o /tmp/card-%a --mem=10M --gres=shard:t4:30 --array=1-2 --wrap 'printenv CUDA_VISIBLE_DEVICES; sleep 600'`,
+      )
+      await untilTrue(worker, 'test -s /tmp/card-1 && test -s /tmp/card-2')
+      expect(await worker.must('cat /tmp/card-1 /tmp/card-2')).toBe('0\n0')
+      expect((await readQueue()).machines).toMatchObject([{ gpus: T4, usedGpus: 1 }])
+      await head.must('scancel --user=root')
     })
   },
 )

@@ -61,7 +61,7 @@ describe.each(TESTED_RELEASES)('a group on %s', { tags: ['nspawn-machines'] }, (
     if (release === 'trixie') await as('ada', 'sbatch --test-only --gpus=1 --wrap true')
     await expect(as('ada', 'timeout 8 srun true')).rejects.toThrow('ended with 124')
     await expect(as('ada', 'sbatch -p short -t 120 --wrap true')).rejects.toThrow('at most 60 minutes')
-    expect(await as('ada', 'sbatch -Q --array=1-40 --wrap true; squeue -h -o %l')).toBe('1-00:00:00')
+    expect(await as('ada', 'sbatch -Q --array=1-40 --wrap true; squeue -h -o %l')).toBe('7-00:00:00')
     expect(await read()).toMatchObject({ waiting: [{ jobs: 2 }], machines: [], awaited: [] })
     await head.must('scancel --user=ada; sacctmgr --immediate modify user ada set MaxJobs=-1')
   })
@@ -74,16 +74,35 @@ describe.each(TESTED_RELEASES)('a group on %s', { tags: ['nspawn-machines'] }, (
     await untilTrue(head, '! pgrep --uid ada python3 && systemctl is-active slurmctld && scontrol ping')
   })
 
-  test('caps the time of a job, also when its user changes it, but not when an admin does', async () => {
-    const submitted = await as('ada', 'sbatch --parsable --hold --time=UNLIMITED --time-min=9-0 --wrap true 2>&1')
-    expect(submitted).toContain('lowered to 168 h')
-    const job = submitted.split('\n').at(-1)
-    const [extend, show] = [`scontrol update JobId=${job} TimeLimit=30-0`, `squeue -h -j ${job} -o %l`]
-    expect(await as('ada', `${extend}; ${show}`)).toBe('7-00:00:00')
-    expect(await head.must(`${extend}; ${show}`)).toBe('30-00:00:00')
+  test('refuses too much time, also when a user changes her job, but not when an admin does', async () => {
+    await expect(as('ada', 'sbatch --hold --time=10-0 --wrap true')).rejects.toThrow('at most 7 days')
+    const job = await as('ada', 'sbatch --parsable --hold --time=UNLIMITED --time-min=2-0 --wrap true')
+    const [extend, show] = [`scontrol update JobId=${job} TimeLimit=20-0`, `squeue -h -j ${job} -o %l`]
+    await expect(as('ada', extend)).rejects.toThrow('time limit')
+    expect(await as('ada', show)).toBe('7-00:00:00')
+    expect(await head.must(`scontrol update JobId=${job} TimeLimit=30-0; ${show}`)).toBe('30-00:00:00')
     await head.must('scontrol update PartitionName=short MaxTime=20-0')
     expect(await as('ada', `${extend}; ${show}`)).toBe('20-00:00:00')
     await head.must(`scancel ${job}; scontrol update PartitionName=short MaxTime=60`)
+  })
+
+  test('gives a job without a time limit the most that its user may have', async () => {
+    const limitOf = (user: string, options = '') =>
+      as(user, `job=$(sbatch --parsable --hold ${options} --wrap true) && squeue -h -j $job -o %l && scancel $job`)
+    // 0.5.0 gave a group's partitions this default, which Slurm has saved.
+    await head.must(`scontrol update PartitionName=main DefaultTime=1-0
+      rm /var/lib/slurm/slurmctld/muster-default-time-lifted; systemctl restart slurmctld`)
+    expect([await limitOf('root'), await limitOf('ada'), await limitOf('ada', '-p short')]).toEqual([
+      'UNLIMITED',
+      '7-00:00:00',
+      '1:00:00',
+    ])
+    await head.must('scontrol update PartitionName=main DefaultTime=1-0; systemctl restart slurmctld')
+    expect(await limitOf('ada')).toBe('1-00:00:00')
+    await head.must(`scontrol update PartitionName=main DefaultTime=UNLIMITED
+      sacctmgr --immediate modify user ada set MaxWall=2-3; sleep 3`)
+    expect(await limitOf('ada')).toBe('2-03:00:00')
+    await head.must('sacctmgr --immediate modify user ada set MaxWall=-1')
   })
 
   test("keeps one user's scripts and environments from filling the disk, while others still submit", async () => {

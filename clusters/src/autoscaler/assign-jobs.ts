@@ -64,6 +64,11 @@ export function isLargeEnough(shape: WorkerShape, { slots, memoryMiB = 0 }: Wait
   return slotsOf(shape) >= slots && (shape.memoryMiB ?? memoryMiB) >= memoryMiB
 }
 
+/** Returns how many jobs fit into some GPUs. The margin makes up for rounding, since shares such as 0.1 are inexact. */
+export function countGpuJobs(gpus: number, perJob: number): number {
+  return Math.floor(gpus / perJob + 1e-6)
+}
+
 /** Whether a worker has the GPUs that a job needs. A job without GPUs never starts a worker that is paid for them. */
 export function matchesGpus(shape: WorkerShape, { gpus }: WaitingJobs): boolean {
   if (gpus === undefined) return shape.service.gpus === undefined
@@ -149,7 +154,7 @@ function assignByShape(
   const maxMemoryMiB = Math.max(...group.map((shape) => shape.memoryMiB ?? Number.POSITIVE_INFINITY))
   const slotsByMemory = memoryMiB === 0 ? 0 : service.slots / Math.floor(maxMemoryMiB / memoryMiB)
   const maxGpus = Math.max(...group.map((shape) => shape.gpus?.count ?? 0))
-  const slotsByGpus = gpus === undefined ? 0 : service.slots / Math.floor(maxGpus / gpus.count)
+  const slotsByGpus = gpus === undefined ? 0 : service.slots / countGpuJobs(maxGpus, gpus.count)
   const isEverywhere = group.length === shapes.filter((shape) => shape.service === service).length
   const clouds = isEverywhere ? undefined : group.map(({ cloud }) => cloud)
   // Parallel jobs can share workers with each other, but each one needs `machines` distinct workers.

@@ -1,5 +1,5 @@
 import { machineName } from '@muster/protocol/network/machine-name.ts'
-import { type AssignedJobs, isEligible, isParallel } from './assign-jobs.ts'
+import { type AssignedJobs, countGpuJobs, isEligible, isParallel } from './assign-jobs.ts'
 import type { QueueWorker } from './autoscaler-input.ts'
 import type { WaitingJobs } from './queue-report.ts'
 
@@ -118,7 +118,7 @@ function capacityFor({ slots, memoryMiB, gpus, isExclusive }: WaitingJobs, free:
   const shares = [
     free.slots / slots,
     memoryMiB ? free.memoryMiB / memoryMiB : Number.POSITIVE_INFINITY,
-    gpus ? free.gpus / gpus.count : Number.POSITIVE_INFINITY,
+    gpus ? countGpuJobs(free.gpus, gpus.count) : Number.POSITIVE_INFINITY,
     isExclusive ? free.slots / free.worker.slots : Number.POSITIVE_INFINITY,
   ]
   return Math.max(0, Math.floor(Math.min(...shares)))

@@ -13,7 +13,7 @@ const gpus = (description: string) =>
   Type.Optional(
     Type.Object(
       {
-        count: Type.Integer({ minimum: 1, maximum: 100_000 }),
+        count: Type.Number({ minimum: 0.001, maximum: 100_000 }),
         model: Type.Optional(Type.String({ minLength: 1, maxLength: 100 })),
       },
       { description },
@@ -50,7 +50,7 @@ export const WaitingJobs = Type.Object({
     Type.Boolean({ description: 'Whether all machines of a job must be in the same cloud. Defaults to false.' }),
   ),
   memoryMiB: memory('Memory that each job needs on one machine.'),
-  gpus: gpus('GPUs that each job needs on one machine. Only such jobs start workers with GPUs.'),
+  gpus: gpus('GPUs that each job needs on one machine, or its share of one. Only such jobs start workers with GPUs.'),
   needs: Type.Optional(
     Type.Array(features('A worker that has all of these features can run the jobs.'), {
       maxItems: MAX_FEATURE_SETS,
@@ -95,7 +95,7 @@ const QueueMachine = Type.Object({
   memoryMiB: memory('Total memory available to jobs.'),
   usedMemoryMiB: memory('Memory in use by jobs.'),
   gpus: gpus('GPUs available to jobs. Omit for a machine without GPUs.'),
-  usedGpus: Type.Optional(Type.Integer({ minimum: 0, maximum: 100_000, description: 'GPUs in use by jobs.' })),
+  usedGpus: Type.Optional(Type.Number({ minimum: 0, maximum: 100_000, description: 'GPUs in use by jobs.' })),
   features: Type.Optional(features('Features that jobs can require, including the name of the cloud.')),
   lastRunAt: Type.Optional(
     Type.Integer({

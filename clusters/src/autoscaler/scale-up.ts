@@ -182,7 +182,7 @@ function computeDemand(
 
 function formatDemand({ waiting, waitingGpus, free }: QueueView, provisioning: number, isRefused: boolean): string {
   if (waiting === 0) return 'no job is waiting for a worker'
-  const gpus = waitingGpus === undefined ? '' : ` and ${formatCount(waitingGpus, 'GPU')}`
+  const gpus = waitingGpus === undefined ? '' : ` and ${formatCount(Math.ceil(waitingGpus), 'GPU')}`
   const demand = `pending jobs need ${formatCount(waiting, 'slot')}${gpus}`
   const slots = free === 0 ? 'no slot is free' : `${formatCount(free, 'slot')} ${free === 1 ? 'is' : 'are'} free`
   if (provisioning === 0) return `${demand}; ${slots}`

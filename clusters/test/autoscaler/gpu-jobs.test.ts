@@ -39,6 +39,7 @@ const worker = (usedSlots: number, usedGpus: number): QueueWorker => {
 test.each<[WaitingJobs, object, string]>([
   [{ slots: 1, jobs: 3, gpus: { count: 1 } }, { small: 2 }, 'pending jobs need 3 slots and 3 GPUs'],
   [{ slots: 1, jobs: 3, gpus: { count: 2 } }, { small: 3 }, '6 GPUs'],
+  [{ slots: 1, jobs: 2, gpus: { count: 0.25 } }, { small: 1 }, '2 slots and 1 GPU'],
   [{ slots: 1, jobs: 2, gpus: { count: 3 } }, { big: 2 }, ''],
   [{ slots: 8, jobs: 1, gpus: { count: 1 } }, { big: 1 }, ''],
   [{ slots: 1, jobs: 5, gpus: { count: 1, model: 'a100' } }, { big: 2 }, ''],
@@ -61,8 +62,15 @@ test('free CPUs count only as far as their worker has free GPUs', () => {
   expect(decide([{ slots: 1, jobs: 1, gpus: T4 }], { workers: [worker(1, 1)] }).counts).toEqual({ small: 2 })
 })
 
+test('shares fill the rest of a card before another worker is launched', () => {
+  const jobs = (count: number) => [{ slots: 1, jobs: count, gpus: { count: 0.1 } }]
+  expect(decide(jobs(3), { workers: [worker(1, 1.7)] }).counts).toEqual({ small: 1 })
+  expect(decide(jobs(4), { workers: [worker(1, 1.7)] }).counts).toEqual({ small: 2 })
+})
+
 test.each([
   [0, {}],
+  [0.25, { small: 1 }],
   [1, { small: 1 }],
 ])('a busy worker with %i GPUs in use leaves %j after the idle timeout', (usedGpus, counts) => {
   const workers = [worker(4, usedGpus)]

@@ -107,8 +107,10 @@ describe('a user who is no admin', () => {
     const { file } = plan(SLURM, { users: [ada, max] })
     expect(file('/etc/slurm/muster/limited-users')).toBe(`${max.uid}\n`)
     const [, onSubmit, onModify] = String(file('/etc/slurm/job_submit.lua')).split(/^function /m)
-    expect(onSubmit).toMatch(/count_stored\(\).*not check_stored\(job\).*cap_time\(job, partitions, job.user_id\)/s)
-    expect(onModify).toMatch(/count_stored\(\).*cap_time\(request, partitions, uid\)/s)
+    expect(onSubmit).toMatch(
+      /count_stored\(\).*not check_stored\(job\).*check_user_time\(job, partitions, job.user_id\)/s,
+    )
+    expect(onModify).toMatch(/count_stored\(\).*check_user_time\(request, partitions, uid\)/s)
   })
 
   test('is the only reason for a firewall', () => {

@@ -46,7 +46,7 @@ export function parseGpus(text: string): string {
 export function requireWholeGpus(batchSystem: string, { gpus }: Resources): void {
   if (gpus === undefined || Number.isInteger(Number(gpus.split(':').at(-1)))) return
   throw new CliError('usage', `Muster cannot request a share of a GPU from ${batchSystem}`, {
-    hint: 'Use --gpus 1. Shares work on a machine without a batch system.',
+    hint: "Use --gpus 1. Shares work on Muster's Slurm clusters, and on a machine without a batch system.",
   })
 }
 

@@ -1,4 +1,5 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { SHARDS_PER_GPU } from '@muster/protocol/wire/clusters/gpus.ts'
 import type { BatchRequest, BatchSystem, Directives } from './batch-system.ts'
 import { requireWholeGpus } from './resources.ts'
 
@@ -6,8 +7,22 @@ import { requireWholeGpus } from './resources.ts'
 export const slurm: BatchSystem = {
   name: 'Slurm',
   statusCommand: 'sinfo',
-  submitOptions,
+  submitOptions(request, directives) {
+    requireWholeGpus("another site's Slurm", request)
+    return submitOptions(request, directives)
+  },
   explainRejection,
+}
+
+/** The Slurm of a Muster cluster. Only there is it known how many shards make a GPU. */
+export const managedSlurm: BatchSystem = {
+  ...slurm,
+  submitOptions,
+  explainRejection(message, choices, sizeHint) {
+    const { reason, hint } = explainRejection(message, choices, sizeHint)
+    const lacksShards = reason.includes('Invalid generic resource')
+    return { reason, hint: lacksShards ? 'To share a GPU, an admin must upgrade the cluster with "muster up".' : hint }
+  },
 }
 
 /** @see sbatch(1) */
@@ -60,7 +75,6 @@ function splitLine(line: string): string[] {
 
 /** Returns the options of `sbatch`. As with sbatch, the request overrides the directives. */
 function submitOptions(request: BatchRequest, directives: Directives): readonly string[] {
-  requireWholeGpus('Slurm', request)
   const { name, cpus, memory, gpus, time, nodes, account, partition } = request
   const options = new Map([['job-name', name], ...directives.options])
   const set = (option: string, value: string | number | undefined, ...alternatives: readonly string[]) => {
@@ -72,10 +86,17 @@ function submitOptions(request: BatchRequest, directives: Directives): readonly 
   if (nodes === undefined) set('cpus-per-task', cpus, 'cpus-per-gpu')
   else set('ntasks-per-node', cpus, 'ntasks', 'cpus-per-task')
   set('mem', memory && `${memory}M`, 'mem-per-cpu', 'mem-per-gpu')
-  set('gres', gpus && `gpu:${gpus}`, 'gpus', 'gpus-per-node', 'gpus-per-task')
+  set('gres', gpus && formatGres(gpus), 'gpus', 'gpus-per-node', 'gpus-per-task')
   for (const [option, value] of Object.entries({ time, account, partition })) set(option, value)
   if (request.isInteractive === true) options.set('no-requeue', undefined)
   return Array.from(options, ([option, value]) => (value === undefined ? `--${option}` : `--${option}=${value}`))
+}
+
+/** @param gpus - the value of --gpus */
+function formatGres(gpus: string): string {
+  const [count, ...model] = gpus.split(':').toReversed()
+  if (Number(count) >= 1) return `gpu:${gpus}`
+  return ['shard', ...model, Math.ceil(Number(count) * SHARDS_PER_GPU - 1e-6)].join(':')
 }
 
 function explainRejection(message: string, choices: ReadonlyMap<string, string>, sizeHint: string | undefined) {
@@ -94,7 +115,7 @@ function explainRejection(message: string, choices: ReadonlyMap<string, string>,
     [/queue is full/, 'Try again when jobs have ended. An administrator can see whose they are with "squeue".'],
     [/(Max|Grp)Submit/, 'You may not queue any more jobs here. Wait for others to end.'],
     [/\baccount\b/i, choose('account')],
-    [/time limit/i, 'Set a --time that this partition allows.'],
+    [/time limit/i, 'Set a --time that you may have in this partition.'],
     [/(invalid|no|this) partition/i, choose('partition')],
     [/\bqos\b(?! policy)/i, `Choose one with --sbatch=--qos=NAME${listChoices('qos')}.`],
     [

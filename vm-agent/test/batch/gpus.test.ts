@@ -14,6 +14,7 @@ const job = (state: string, cpus: number, nodes: number, gpus: string) =>
 test.each([
   ['--gres=gpu', 1, 1, 'gres:gpu;N/A;N/A;N/A;N/A;N/A;1;*', { gpus: { count: 1 } }],
   ['--gres=gpu:t4', 1, 1, 'gres/gpu:t4;N/A;N/A;N/A;N/A;N/A;1;*', { gpus: { count: 1, model: 't4' } }],
+  ['--gres=shard:t4:15', 1, 1, 'gres/shard:t4:15;N/A;N/A;N/A;N/A;N/A;1;*', { gpus: { count: 0.25, model: 't4' } }],
   ['--gres=gpu:0', 1, 1, 'gres/gpu:0;N/A;N/A;N/A;N/A;N/A;1;*', {}],
   ['--gpus=3', 1, 2, 'N/A;gres:gpu:3;N/A;N/A;N/A;N/A;1;*', { machines: 2, gpus: { count: 2 } }],
   [

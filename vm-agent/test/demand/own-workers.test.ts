@@ -195,7 +195,7 @@ test('Slurm accepts a job for an offline machine, because it has a placeholder o
   ).toEqual([
     'CPUs=8 RealMemory=14400 TmpDisk=40960 Feature=own',
     'CPUs=32 RealMemory=115200 TmpDisk=40960 Feature=own',
-    'CPUs=16 RealMemory=57600 TmpDisk=40960 Gres=gpu:2 Feature=own',
+    'CPUs=16 RealMemory=57600 TmpDisk=40960 Gres=gpu:2,shard:120 Feature=own',
   ])
 })
 

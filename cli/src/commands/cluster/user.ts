@@ -5,7 +5,6 @@ import { formatKey } from '@muster/clusters/definition/format-users.ts'
 import { freeUid, takenIds } from '@muster/clusters/definition/validate-users.ts'
 import { withGatewayCosts } from '@muster/clusters/overview/gateways.ts'
 import { keyAccessPrompt, withoutUser, withUser } from '@muster/clusters/planning/plan-users.ts'
-import { isGroup } from '@muster/contexts/plugins/slurm/default-time.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
@@ -230,13 +229,6 @@ async function addUsers(
   })
   await report(deps, source, { revision, outcome, isWaiting: flags.wait, json: { users, invitations } })
   if (invitations !== undefined) printInvitations(deps, source, invitations)
-  const hasOtherQueue = source.control?.cluster.definition.services.some(
-    ({ demand }) => demand && demand.source !== 'slurm',
-  )
-  if (hasOtherQueue !== true && isGroup(roster.users) && !isGroup(source.roster.users))
-    terminal.note(`
-From now on, Slurm ends a job without --time after one day. That includes yours, so that no forgotten job keeps the others waiting.
-For another limit, give the head in the cluster's file: parameters: { settings: "PartitionName=DEFAULT DefaultTime=3-0" }`)
   const headSizeFor = ({ users: all }: Roster) => headSizesFor({ workers: 0, cpus: 0, users: all.length })[0]
   if (headSizeFor(roster) !== headSizeFor(source.roster))
     terminal.note(`\nThe head may be too small for ${roster.users.length} users. To check, run "muster up --dry-run".`)

@@ -43,18 +43,12 @@ export interface ConfigParts {
   /** The lines that only this role needs. */
   readonly roleLines: readonly string[]
   readonly ownLines: readonly string[]
-  /** A file with the defaults of partitions. */
-  readonly defaultsFile?: string | undefined
 }
 
 /** Returns the lines of `slurm.conf` for Slurm 22.05 and newer. */
-export function slurmConfig({ name, address, roleLines, ownLines, defaultsFile }: ConfigParts): readonly string[] {
+export function slurmConfig({ name, address, roleLines, ownLines }: ConfigParts): readonly string[] {
   // These apply only to the partitions that follow them.
   const isPartitionDefault = (line: string) => setsAny([line], 'PartitionName=DEFAULT')
-  const partitionDefaults = [
-    ...(defaultsFile === undefined ? [] : [`Include ${defaultsFile}`]),
-    ...ownLines.filter(isPartitionDefault),
-  ]
   const lines = [
     'ClusterName=muster',
     `SlurmctldHost=${name}(${address})`,
@@ -65,7 +59,7 @@ export function slurmConfig({ name, address, roleLines, ownLines, defaultsFile }
     `SrunPortRange=${SRUN_PORTS.port}-${SRUN_PORTS.lastPort}`,
     '# Workers are dynamic nodes.',
     `MaxNodeCount=${MAX_WORKERS}`,
-    ...partitionDefaults,
+    ...ownLines.filter(isPartitionDefault),
     'PartitionName=main Nodes=ALL Default=YES State=UP',
     'RebootProgram=/sbin/reboot',
     `ResumeTimeout=${REBOOT_TIMEOUT_SECONDS}`,
@@ -82,7 +76,7 @@ export function slurmConfig({ name, address, roleLines, ownLines, defaultsFile }
     `MaxJobCount=${MAX_JOBS}`,
     'SelectType=select/cons_tres',
     'SelectTypeParameters=CR_CPU_Memory',
-    'GresTypes=gpu',
+    'GresTypes=gpu,shard',
     '# Every worker of a job sets up its private /tmp when the job starts.',
     'PrologFlags=Contain',
     'JobAcctGatherType=jobacct_gather/linux',

@@ -18,7 +18,7 @@ export const FAIR_SHARE_LINES = [
   'PriorityWeightFairshare=100000',
   'PriorityCalcPeriod=1',
   'AccountingStorageEnforce=limits,qos',
-  'AccountingStorageTRES=gres/gpu',
+  'AccountingStorageTRES=gres/gpu,gres/shard',
 ]
 
 /** Runs before slurmctld starts, which would reject the saved jobs of users that a new database does not know. */

@@ -1,3 +1,4 @@
+import { SHARDS_PER_GPU } from '@muster/protocol/wire/clusters/gpus.ts'
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
 import { requiredGpus } from '../../resources/cluster-setup.ts'
 import type { FileResource } from '../../resources/resource.ts'
@@ -7,6 +8,13 @@ const DETECT_SCRIPT = `${SCRIPT_FOLDER}/detect-gpus`
 const DROP_IN = '/etc/systemd/system/slurmd.service.d/muster-gpus.conf'
 /** Overrides slurmd's options. systemd reads it anew for each command of the unit. */
 const OPTIONS_FILE = '/run/muster-slurmd-gpus'
+
+/** Slurm keeps the resources with which a node first registered, and those of 0.5.0 had no shards. */
+const FORGET_WITHOUT_SHARDS = `node=$(uname -n | cut -d. -f1)
+case $(timeout 5 sinfo --noheader --Node --nodes="$node" --format='%T %G') in
+  *shard*) ;;
+  idle*) timeout 5 scontrol delete "NodeName=$node" || true ;;
+esac`
 
 /**
  * Plans the detection of a worker's GPUs. It runs whenever slurmd starts, because a driver may be installed after the
@@ -25,7 +33,9 @@ export function planGpus(
     requiredGpus(cluster) === undefined
       ? `[ $# -gt 0 ] || { rm -f /etc/slurm/gres.conf ${OPTIONS_FILE}; exit 0; }`
       : `[ $# -ge ${count} ] || { echo "Found $# of ${count} GPUs. Does the image include their driver?" >&2; exit 1; }`
-  const gres = `Gres=gpu:${model === undefined ? '' : `${model}:`}$#`
+  const type = model === undefined ? '' : `${model}:`
+  const gres = `Gres=gpu:${type}$#,shard:${type}$(($# * ${SHARDS_PER_GPU}))`
+  const typed = model === undefined ? '' : `Type=${model} `
   const script = `# NVIDIA's driver creates its device files only when a program first uses it.
 timeout 60 nvidia-smi -L >/dev/null 2>&1
 # In a container they are bind mounts, which "find -type" takes for plain files.
@@ -37,7 +47,11 @@ done
 [ ! -e /dev/kfd ] || chmod a+rw /dev/kfd "$@"
 ${ifMissing}
 set -e
-printf 'Name=gpu ${model === undefined ? '' : `Type=${model} `}File=%s\\n' "$@" >/etc/slurm/gres.conf
+{
+  printf 'Name=gpu ${typed}File=%s\\n' "$@"
+  printf 'Name=shard ${typed}Count=${SHARDS_PER_GPU} File=%s\\n' "$@"
+} >/etc/slurm/gres.conf
+${FORGET_WITHOUT_SHARDS}
 cat >${OPTIONS_FILE} <<END
 SLURMD_OPTIONS="${optionsWith([gres])}"
 END`

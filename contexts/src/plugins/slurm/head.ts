@@ -5,7 +5,6 @@ import { planLoginLimits } from '../login-limits.ts'
 import { withSoftware } from '../software.ts'
 import { accountingLines, hasOwnDatabase, planAccounting } from './accounting.ts'
 import { slurmConfig, VALIDATE_CONFIG } from './config.ts'
-import { GROUP_DEFAULTS, groupDefaultsFile, planDefaultTime } from './default-time.ts'
 import { FAIR_SHARE_LINES, planFairShare, REGISTER_BEFORE_START } from './fair-share.ts'
 import { planSecretCleanup } from './job-secrets.ts'
 import { JOB_SUBMIT_SCRIPT, jobSubmitScript } from './job-submit.ts'
@@ -29,6 +28,7 @@ import { MUNGE_KEY } from './munge.ts'
 import { DECLARE_GPUS, detectOnDemand, IS_ON_DEMAND_ENABLED, isControllerParameters } from './on-demand.ts'
 import { dropReplaced, setsAny } from './own-lines.ts'
 import type { SlurmSettings } from './settings.ts'
+import { liftSavedDefaultTime } from './time-limits.ts'
 import { limitedUsersFile } from './user-limits.ts'
 
 /** Default memory per CPU until the agent has seen a worker or its flavor, and on a head outside a cluster. */
@@ -63,7 +63,6 @@ export function planHead({ head, ownLines }: SlurmSettings, facts: InstanceFacts
     'GroupUpdateForce=0',
   ]
   const users = facts.cluster?.users
-  const defaultsFile = users && GROUP_DEFAULTS
   // The script does not know the workers or the defaults of the owner's partitions.
   const setsMemory = !ownLines.some((line) => /DefMemPer|^PartitionName=(main\s|.*Default=YES)/i.test(line))
   const dropIn = [
@@ -78,13 +77,18 @@ export function planHead({ head, ownLines }: SlurmSettings, facts: InstanceFacts
     ...KEEP_RUNNING,
   ]
   const files = [
-    textFile(SLURM_CONFIG, slurmConfig({ name, address, roleLines, ownLines: inConfig(ownLines), defaultsFile })),
+    textFile(SLURM_CONFIG, slurmConfig({ name, address, roleLines, ownLines: inConfig(ownLines) })),
     scriptFile(
       PREPARE_SCRIPT,
       prepareScript(state, ownLines),
       ...(sharers === undefined ? [] : [REGISTER_BEFORE_START]),
     ),
-    scriptFile(AFTER_START_SCRIPT, finishPartitionsScript(state), forgetWorkersScript(state)),
+    scriptFile(
+      AFTER_START_SCRIPT,
+      finishPartitionsScript(state),
+      liftSavedDefaultTime(state),
+      forgetWorkersScript(state),
+    ),
     textFile(dropInOf('slurmctld'), dropIn),
     ...(setsAny(ownLines, 'JobSubmitPlugins')
       ? []
@@ -93,7 +97,7 @@ export function planHead({ head, ownLines }: SlurmSettings, facts: InstanceFacts
   const local: Resource = { kind: 'directory', path: state, mode: 0o700, owner: ownedBy('slurm'), origin: ORIGIN }
   return [
     ...(onVolume === undefined ? [local] : []),
-    ...(users === undefined ? [] : [groupDefaultsFile(users), limitedUsersFile(users)]),
+    ...(users === undefined ? [] : [limitedUsersFile(users)]),
     ...files,
     scriptFile(DEFAULTS_SCRIPT, defaultsScript(state, ownLines)),
     ...planSecretCleanup('slurm', facts.cluster?.cluster),
@@ -111,7 +115,6 @@ export function planHead({ head, ownLines }: SlurmSettings, facts: InstanceFacts
       facts.cluster,
     ),
     ...(sharers === undefined ? [] : planFairShare(sharers, `${folder}/database`)),
-    ...planDefaultTime(users ?? []),
     ...planLoginLimits(facts),
   ]
 }

@@ -1,4 +1,4 @@
-import { REPORT_DEFAULT_TIME } from './default-time.ts'
+import { TIME_LIMITS } from './time-limits.ts'
 import { userLimitsScript } from './user-limits.ts'
 
 /** Where Slurm's `job_submit/lua` plugin reads its script. */
@@ -49,7 +49,7 @@ ${AWAIT_FIRST_WORKER}
 
 ${KEEP_IN_ONE_CLOUD}
 
-${REPORT_DEFAULT_TIME}
+${TIME_LIMITS}
 
 ${setsMemory ? SET_MEMORY : 'local function set_memory(job) end'}
 
@@ -60,13 +60,14 @@ function slurm_job_submit(job, partitions, uid)
   if not check_memory(job) or not check_stored(job) then return slurm.ERROR end
   -- Clients print the code's text after the message. Older releases have only some of these codes.
   if not check_size(job) then return slurm.ESLURM_REQUESTED_NODE_CONFIG_UNAVAILABLE or slurm.ERROR end
-  if not check_time(job, partitions) then return slurm.ESLURM_INVALID_TIME_LIMIT or slurm.ERROR end
+  if not check_user_time(job, partitions, job.user_id) or not check_partition_time(job, partitions) then
+    return slurm.ESLURM_INVALID_TIME_LIMIT or slurm.ERROR
+  end
   if not check_options(job) then return slurm.ESLURM_NOT_SUPPORTED or slurm.ERROR end
-  cap_time(job, partitions, job.user_id)
   await_first_worker(job)
   keep_in_one_cloud(job)
   set_memory(job)
-  report_default_time(job, partitions)
+  set_time(job, partitions)
   return slurm.SUCCESS
 end
 
@@ -74,7 +75,7 @@ function slurm_job_modify(request, job, partitions, uid)
   count_stored()
   if not check_text(request) then return slurm.ERROR end
   -- Slurm lets a user raise the time limit of his pending job.
-  cap_time(request, partitions, uid)
+  if not check_user_time(request, partitions, uid) then return slurm.ESLURM_INVALID_TIME_LIMIT or slurm.ERROR end
   return slurm.SUCCESS
 end`
 }
@@ -158,22 +159,7 @@ const CHECK_SIZE = `local function check_size(job)
 end`
 
 /** Refuses what would wait forever, and warns of what would do nothing. */
-const CHECK_OPTIONS = `local function check_time(job, partitions)
-  local minutes = math.min(job.time_limit, job.time_min > 0 and job.time_min or math.huge)
-  -- A QOS or a reservation can override a partition's limit.
-  if job.time_limit == slurm.NO_VAL or job.reservation or (job.qos or job.default_qos or "normal") ~= "normal" then return true end
-  local named, longest = set_of(job.partition or ""), nil
-  for name, partition in pairs(partitions) do
-    if named[name] or (job.partition == nil and partition.flag_default ~= 0) then
-      longest = math.max(longest or 0, partition.max_time)
-    end
-  end
-  if longest == nil or minutes <= longest then return true end
-  slurm.log_user("This partition allows at most %d minutes. Request less time, or choose another partition: see sinfo.", longest)
-  return false
-end
-
-local function can_send_mail()
+const CHECK_OPTIONS = `local function can_send_mail()
   local config, program = io.open("/etc/slurm/slurm.conf"), io.open("/bin/mail")
   local is_set = config ~= nil and config:read("*a"):lower():find("\\nmailprog=") ~= nil
   if config then config:close() end
@@ -303,6 +289,7 @@ end
 local function set_memory(job)
   if job.min_mem_per_node or job.min_mem_per_cpu or job.mem_per_tres or (job.partition or "main") ~= "main" then return end
   local tres = table.concat({job.tres_per_node or "", job.tres_per_job or "", job.tres_per_task or "", job.tres_per_socket or ""}, ",")
+  tres = tres:gsub("shard", "gpu")
   local needs_gpus, needed_model = tres:find("gpu") ~= nil, tres:match("gpu:(%a[%w-]*)")
   local needed_gpus = tonumber((job.tres_per_node or ""):match("gpu[^,]*[:=](%d+)$")) or 1
   local default, least = math.huge, math.huge

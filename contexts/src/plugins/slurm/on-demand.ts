@@ -1,4 +1,5 @@
 import { quoteShell } from '@muster/protocol/encoding/shell-quote.ts'
+import { SHARDS_PER_GPU } from '@muster/protocol/wire/clusters/gpus.ts'
 import { DETECTED_CONFIG, MANY_CONNECTIONS, releaseOf } from './layout.ts'
 import { setsAny } from './own-lines.ts'
 
@@ -38,5 +39,8 @@ fi`
 export const DECLARE_GPUS = `touch /etc/slurm/gres.conf
 sed -i /^NodeName=on-demand-/d /etc/slurm/gres.conf
 cat "$state/muster-on-demand" 2>/dev/null | tr ' ' '\\n' | while IFS=: read -r prefix count gpus model; do
-  [ "\${gpus:-0}" = 0 ] || echo "NodeName=$prefix[1-$count] Name=gpu \${model:+Type=$model} File=/dev/nvidia[0-$((gpus - 1))]"
+  [ "\${gpus:-0}" != 0 ] || continue
+  for name in gpu "shard Count=$((gpus * ${SHARDS_PER_GPU}))"; do
+    echo "NodeName=$prefix[1-$count] Name=$name \${model:+Type=$model} File=/dev/nvidia[0-$((gpus - 1))]"
+  done
 done >>/etc/slurm/gres.conf`

@@ -6,8 +6,6 @@ import { SCRIPT_FOLDER, textFile } from './layout.ts'
 const LIMITED_USERS = `${SCRIPT_FOLDER}/limited-users`
 /** Disk space for the scripts and environments of one user's jobs: 26 KiB for each of the 10,000 that he can queue. */
 const MAX_STORED_MIB = 256
-/** The longest time limit, unless a partition names a longer one. */
-const MAX_DAYS = 7
 
 /** Plans `LIMITED_USERS`. */
 export function limitedUsersFile(users: readonly UserAccount[]): Resource {
@@ -23,7 +21,7 @@ export function limitedUsersFile(users: readonly UserAccount[]): Resource {
  * @param state - Slurm's `StateSaveLocation`
  */
 export function userLimitsScript(state: string): string {
-  return [IS_LIMITED, checkStoredScript(state), CAP_TIME].join('\n\n')
+  return [IS_LIMITED, checkStoredScript(state)].join('\n\n')
 }
 
 const IS_LIMITED = `local function is_limited(uid)
@@ -76,21 +74,3 @@ local function check_stored(job)
   return false
 end`
 }
-
-/**
- * Fair share gives a neighbor the next free job slot, so every job has to end. `MaxWall` would refuse each script that asks
- * for more time than it needs, and strand the jobs that are queued already.
- */
-const CAP_TIME = `local function cap_time(job, partitions, uid)
-  if job.time_limit == slurm.NO_VAL or not is_limited(uid) then return end
-  local cap = ${MAX_DAYS} * 24 * 60
-  for _, partition in pairs(partitions) do
-    for _, minutes in ipairs({partition.default_time, partition.max_time}) do
-      if minutes < slurm.NO_VAL then cap = math.max(cap, minutes) end
-    end
-  end
-  if job.time_limit <= cap then return end
-  job.time_limit = cap
-  if job.time_min > cap and job.time_min ~= slurm.NO_VAL then job.time_min = cap end
-  slurm.log_user("This job's time limit is lowered to %d h, so that others get their turn. An admin can extend it.", math.floor(cap / 60))
-end`

@@ -3,6 +3,8 @@ import { type Static, Type } from 'typebox'
 /** Maximum number of GPUs in one machine. */
 export const MAX_GPUS = 64
 export const MAX_GPU_MODEL_LENGTH = 40
+/** Slurm hands out a GPU in this many shares. Halves, thirds, quarters, fifths and tenths come out even. */
+export const SHARDS_PER_GPU = 60
 
 export const GpuCount = Type.Integer({ minimum: 1, maximum: MAX_GPUS })
 

@@ -1,5 +1,5 @@
 import type { Gpus } from '@muster/protocol/wire/clusters/gpus.ts'
-import { decodeGres } from './gres.ts'
+import { decodeGres, decodeTakenGres } from './gres.ts'
 
 /** Command that lists the nodes. A node appears once per partition. */
 export const SLURM_NODES = [
@@ -47,7 +47,7 @@ export function parseNode(line: string): ListedNode | undefined {
     memoryMiB: Number(memory) || 0,
     usedMemoryMiB: Number(usedMemory) || 0,
     gpus: decodeGres(gres),
-    usedGpus: decodeGres(usedGres)?.count ?? 0,
+    usedGpus: decodeTakenGres(usedGres)?.count ?? 0,
     features: features === '(null)' || features === '' ? [] : features.split(','),
   }
 }

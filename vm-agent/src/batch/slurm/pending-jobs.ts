@@ -185,7 +185,8 @@ function createAdmission(started: readonly SlurmJob[], { policy, shapes, unserve
   })
   // Jobs that share a node count it once. So each takes the smallest possible share, and is never held back wrongly.
   const sizeOf = (job: SlurmJob, nodes: number): Amounts => ({
-    'gres/gpu': decodeJobGpus(job.gpus.split(';'), nodes)?.count ?? 0,
+    // Slurm does not count a share toward a limit on GPUs.
+    'gres/gpu': Math.floor(decodeJobGpus(job.gpus.split(';'), nodes)?.count ?? 0),
     ...parseAmounts(job.tres),
     jobs: 1,
     cpu: Number(job.cpus),

@@ -5,6 +5,7 @@ import { OWN_CLOUD } from '@muster/protocol/wire/clusters/own-machines.ts'
 import { ANY_MEMORY_MIB, type QueueDeps } from '../batch-system.ts'
 import { QueueError, type RunQueueProgram } from '../queue-program.ts'
 import type { KnownWorkers } from './defaults.ts'
+import { encodeGres } from './gres.ts'
 
 /**
  * Reconciles Slurm's placeholder nodes with the workers that could be launched. Failures are logged and retried.
@@ -139,7 +140,7 @@ function placeholdersFor(shapes: readonly WorkerShape[], kind: 'placeholder' | '
     const options = [
       ...[`CPUs=${slotsOf(shape)}`, `RealMemory=${Math.max(1, memoryMiB)}`],
       ...(tmpDiskMiB === undefined ? [] : [`TmpDisk=${tmpDiskMiB}`]),
-      ...(gpus === undefined ? [] : [`Gres=${['gpu', gpus.model ?? [], gpus.count].flat().join(':')}`]),
+      ...(gpus === undefined ? [] : [`Gres=${encodeGres(gpus)}`]),
       ...(tokens.length === 0 ? [] : [`Feature=${tokens.join(',')}`]),
     ]
     const digest = digestText(JSON.stringify([service.name, cloud, count, options])).slice(0, 8)
