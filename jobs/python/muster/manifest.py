@@ -6,6 +6,7 @@ from contextlib import contextmanager, suppress
 from typing import Dict, Iterator, List
 
 from muster.files import read_json, walk, write_json
+from muster.originals import save_originals
 from muster.run import Run
 
 FOLDER = "folder"
@@ -76,4 +77,5 @@ def generating_input(run: Run) -> Iterator[None]:
     finally:
         generated = {path: stamp for path, stamp in scan(run).items() if before.get(path) != stamp}
         if generated:
+            save_originals(run, generated)
             write_manifest(run, {**read_manifest(run), **generated})

@@ -33,6 +33,7 @@ class Settings(NamedTuple):
     task_limit: int = 0
     needs_own_job: bool = False
     shares_folder: bool = False
+    resumes: bool = False
     cache_names: List[str] = []
     withheld_names: List[str] = []
 

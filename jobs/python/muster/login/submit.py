@@ -7,6 +7,7 @@ import threading
 from contextlib import suppress
 from typing import Dict, List, Optional, Sequence
 
+from muster.attempts import continue_attempt
 from muster.encoding import Json, snake_case
 from muster.errors import ProgramFailure
 from muster.files import remove, write_file, write_link
@@ -68,8 +69,12 @@ def submit(
     options: List[str],
     workspace: Optional[Json] = None,
     continues: str = "",
+    resumes: str = "",
 ) -> Json:
-    """Creates a run and submits it once, however often this is called. A run that is not submitted is deleted."""
+    """Creates a run and submits it once, however often this is called. A run that is not submitted is deleted.
+
+    `continues` names the sweep whose tasks it repeats, and `resumes` the job whose interrupted attempt it goes on with.
+    """
     site = request.site
     run = Run(site.store / name)
     lock = site.store / f".{name}.lock"
@@ -79,6 +84,8 @@ def submit(
                 return {"outcome": "submitted", "job": run.job, "overlaps": None, "missing": []}
             _create_run(request, run, files, continues)
             overlaps, missing = create_workspace(site, run, **snake_case(workspace)) if workspace else (None, [])
+            if resumes and workspace:
+                continue_attempt(site.run(resumes), run)
             result = {**_enqueue(request, run, options), "overlaps": overlaps, "missing": missing}
         finally:
             if not run.job:

@@ -27,6 +27,7 @@ from muster.login.site import Site
 from muster.login.status import has_ended
 from muster.login.uploads import apply_listing, read_listing
 from muster.manifest import scan, write_manifest
+from muster.originals import save_originals
 from muster.run import Run
 
 # How much of a large folder from outside the project is copied for each run, smallest files first.
@@ -58,7 +59,9 @@ def create_workspace(
             os.utime(path, ns=(earlier.st_atime_ns, earlier.st_mtime_ns))
     run.write("data-versions", "\n".join(mount["version"] for mount in mounts))
     write_link(run.folder / "files", Path("tree", run.settings.project_path))
-    write_manifest(run, scan(run))
+    manifest = scan(run)
+    save_originals(run, manifest)
+    write_manifest(run, manifest)
     return occupant, missing
 
 
@@ -95,7 +98,7 @@ def has_own_tree(run: Run) -> bool:
 
 def delete_workspace(run: Run) -> None:
     tree = run.tree
-    remove(run.folder / "files")
+    remove(run.folder / "files", run.folder / "originals")
     if tree != usual_tree_of(run) or read_text(project_of(run) / "owner") == run.name:
         _discard(tree)
     remove(run.folder / "tree")

@@ -7,12 +7,15 @@ import time
 from pathlib import Path
 from typing import List
 
+from muster.attempts import output_offsets, record_attempt
 from muster.batch.detect import batch_of
+from muster.errors import SETUP_FAILED
 from muster.files import remove
 from muster.manifest import record_exit, record_start
 from muster.programs import say
 from muster.run import Run
 from muster.software.python_check import apply_refusal
+from muster.worker.restart import prepare_restart
 from muster.worker.same_path import at_laptop_path
 from muster.worker.setup import Prepared, set_up, set_up_job
 from muster.worker.supervise import Command, Outcome, run_supervised
@@ -27,9 +30,16 @@ def run_job(run: Run) -> int:
         return int(run.read("exit"))
     remove(*(run.folder / name for name in ("exit", "usage", "setup-failed")))
     run.write("started", batch_of(run).allocation().node)
+    try:
+        prepare_restart(run)
+    except OSError as error:
+        say(f"muster: job {run.job} was interrupted, and its input cannot be restored: {error}. Run it again.")
+        run.write("setup-failed")
+        return SETUP_FAILED
     settings = run.settings
     command = build_command(run, set_up_job(run), settings.command)
     record_start(run)
+    record_attempt(run)
     outcome = _await_session(run) if settings.input == "session" else run_supervised(run, command, run.folder / "usage")
     outcome = outcome._replace(code=apply_refusal(run, outcome.code, say))
     if settings.error_file in ("", settings.output_file):
@@ -93,6 +103,7 @@ def save_log(run: Run, folder: Path, pattern: str, logs: List[str], task: int = 
         with target.open("wb") as writer:
             for log in logs:
                 with (run.folder / log).open("rb") as reader:
+                    reader.seek(output_offsets(run).get(log, 0))
                     shutil.copyfileobj(reader, writer)
     except OSError as error:
         say(f"muster: cannot write {target}: {error.strerror}")
