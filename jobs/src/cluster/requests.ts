@@ -51,6 +51,7 @@ export interface Requests {
     options: Strings
     workspace?: WorkspaceRequest | undefined
     continues?: string | undefined
+    resumes?: string | undefined
   }
   follow: { name: string; until: string; task: string; hasInput: boolean; offsets: ByPath<number> }
   append_input: { name: string; offset: number; data: string }

@@ -40,6 +40,8 @@ export interface JobRequest {
   /** The options that answer questions. A repeated job's are only the new ones. @default flags */
   readonly decisions?: DecisionFlags
   readonly isNotebook?: boolean
+  /** The earlier run whose interrupted attempt it continues. */
+  readonly resumedRun?: string
   /** The tasks of an earlier run that are repeated. */
   readonly retry?: { readonly run: string; readonly sweep: Sweep } | undefined
 }
@@ -93,6 +95,10 @@ export async function planJob(
   const { variables, locale } = await planVariables(deps, request, planned)
   const directives = readDirectives(scan.entry?.text ?? '', flags.sbatch)
   const sweep = request.retry?.sweep ?? planTasks(folder, planned, { array: directives.array, ...flags })
+  if (sweep !== undefined && flags.resume === true)
+    throw new CliError('usage', "--resume is for a single job", {
+      hint: "With --shared-folder, a sweep's interrupted task finds its checkpoints.",
+    })
   const ownScripts = scan.scripts.filter(({ isSubmitted }) => !isSubmitted)
   const source = [request.argv.join(' '), ...ownScripts.map(({ text }) => text)].join('\n')
   const lacksValue =

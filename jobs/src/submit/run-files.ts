@@ -31,6 +31,8 @@ export interface RunSettings extends JobStreams, Partial<SamePath> {
   readonly needsOwnJob: boolean
   /** Whether a sweep's tasks all work in the run's one copy of the project. */
   readonly sharesFolder: boolean
+  /** Whether an interrupted command starts again with the files as it left them. */
+  readonly resumes: boolean
   readonly cacheNames: readonly string[]
   readonly withheldNames: readonly string[]
 }
@@ -66,6 +68,7 @@ export function renderRunFiles(
     taskLimit: sweep?.limit,
     needsOwnJob: plan.needsOwnJob,
     sharesFolder: sweep !== undefined && plan.flags.sharedFolder === true,
+    resumes: plan.flags.resume === true,
     cacheNames: CACHE_NAMES,
     withheldNames: WITHHELD_NAMES,
   }

@@ -25,6 +25,7 @@ export const JobOptions = Type.Partial(
     /** False for --no-copy. */
     copy: Type.Boolean(),
     sharedFolder: Type.Boolean(),
+    resume: Type.Boolean(),
     samePath: Type.Boolean(),
     copySecret: Texts,
     sbatch: Texts,

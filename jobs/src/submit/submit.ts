@@ -13,7 +13,7 @@ import type { Requests, ResultOf } from '../cluster/requests.ts'
 import { explainMisfit, fits, formatWorkerSizes, parseWorkerSize } from '../cluster/resources.ts'
 import type { Run, RunInfo } from '../cluster/runs.ts'
 import { readSiteOptions, rememberCluster } from '../cluster/select-cluster.ts'
-import { slurm } from '../cluster/slurm.ts'
+import { managedSlurm, slurm } from '../cluster/slurm.ts'
 import type { JobsDeps } from '../deps.ts'
 import { findLibraries, type Library } from '../laptop/libraries.ts'
 import { projectOf, projectOnCluster, removeUpload, saveStore, withFolderLock } from '../laptop/local-state.ts'
@@ -88,7 +88,8 @@ export async function submitJob(
       Array.from(plan.addedFiles, ([path, bytes]) => [path, bytes.toString('base64')]),
     )
     const workspace = uploaded && { ...uploaded, addedFiles }
-    const response = await send(deps, connection, { name: run, files, options, workspace, continues: plan.retry?.run })
+    const earlier = { continues: plan.retry?.run, resumes: plan.resumedRun }
+    const response = await send(deps, connection, { name: run, files, options, workspace, ...earlier })
     if (response.outcome !== 'submitted' || uploaded === undefined) return response
     await saveUnfetched(deps, { run, host, job: response.job, folder: plan.gate.root, workingFolder: folder })
     await reportMissing(deps, host, plan.gate.root, response.missing)
@@ -189,7 +190,7 @@ async function prepare(
     deps.terminal.warn(`${message}, so it may never start. They have ${printable(formatWorkerSizes(workers))}.`)
   }
   return {
-    batch: { slurm, htcondor, plain }[found.batch],
+    batch: { slurm: isManaged ? managedSlurm : slurm, htcondor, plain }[found.batch],
     settings: { batch: found.batch, isManaged, project },
     store: found.rsyncPath,
     sizeHint: isManaged ? hint : undefined,

@@ -58,6 +58,7 @@ export function addRun(parent: Command, host: CommandHost): void {
     .argument('[command...]', 'The command and its arguments')
     .option('--detach', 'Print the job ID, and exit without waiting')
     .option('--tty', 'Give the command this terminal, as ssh does (default for a shell)')
+    .option('--resume', 'After an interruption, continue from the files as they are, instead of starting afresh')
     .optionsGroup('Resources:')
     .option(
       '--nodes <count>',
@@ -138,7 +139,13 @@ async function planRetry(
     // She may have withdrawn a yes since.
     decisions: flags,
   }
-  if (sweep === undefined) return request
+  if (sweep === undefined) {
+    if (flags.resume !== true) return request
+    if (endOf(earlier.status) !== undefined) return { ...request, resumedRun: name }
+    throw new CliError('usage', `Job ${job} has not ended`, {
+      hint: `First run: ${await formatJobCommand(deps, connection.host, `cancel ${job}`)}`,
+    })
+  }
   // Its results decide where those of the repeated tasks go.
   if (earlier.hasFiles) await fetchFinished(deps, connection, record.root ?? record.folder, flags)
   const { status, hasFiles } = earlier.hasFiles ? await findRun(deps, connection, job) : earlier
