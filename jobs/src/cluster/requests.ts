@@ -25,8 +25,6 @@ export interface WorkspaceRequest {
   readonly mounts: readonly MountRequest[]
   /** In base64. */
   readonly addedFiles: ByPath<string>
-  /** Modification times that replace the laptop's, in epoch seconds. */
-  readonly times: ByPath<number>
   /** The environments and repositories of earlier jobs that it gets. The cluster deletes all others. */
   readonly kept: Strings
 }

@@ -21,7 +21,7 @@ const ProjectState = Type.Object({
   ignoredResults: Paths,
   /** The environments and repositories on each cluster, with the {@link identify} of the folder that holds each. */
   kept: Type.Array(Type.Object({ host: Type.String(), path: Type.String(), holder: Type.String() })),
-  /** Files that she edited during a job, with a time in epoch seconds that is later than that job's results. */
+  /** No longer used. 0.5.0 requires it. */
   edits: Type.Array(Type.Object({ path: Type.String(), stamp: Type.String(), time: Type.Number() })),
 })
 

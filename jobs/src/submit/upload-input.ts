@@ -51,16 +51,15 @@ export async function uploadInput(
     listedAt,
   })
 
-  await updateProjectState(deps, folder, ({ ignoredResults, kept, edits }) => ({
+  await updateProjectState(deps, folder, ({ ignoredResults, kept }) => ({
     ignoredResults: ignoredResults.filter((path) => statsOf(join(folder, path)) !== undefined),
     kept: kept.filter((one) => hasSameHolder(folder, one)),
-    edits: edits.filter(({ path, stamp }) => files.stamps.get(path) === stamp),
   }))
   const state = await readProjectState(deps, folder)
   const kept = state.kept.filter(({ host }) => host === connection.host).map(({ path }) => path)
   if (kept.length > 0)
     deps.terminal.note(printable(`The job also gets what is kept on the cluster: ${formatFirst(kept, MAX_NAMED)}.`))
-  return { mounts, kept, times: Object.fromEntries(state.edits.map(({ path, time }) => [path, time])) }
+  return { mounts, kept }
 }
 
 /** Says once that a cluster no longer has some of the folders that it kept. The caller must hold the project's lock. */

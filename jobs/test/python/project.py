@@ -40,7 +40,7 @@ class Project:
         write_upload(self.cluster.request(), TARGET, encode({name: files[name] for name in needed}))
         return needed
 
-    def add_run(self, name="1", kept=(), mounts=(), added=(), times=(), **settings):
+    def add_run(self, name="1", kept=(), mounts=(), added=(), **settings):
         """Returns a run with its copy of the upload. It is in the queue until it gets an `end`."""
         run = self.cluster.add_run(name=name, **{**SETTINGS, **settings})
         if run.is_sweep:
@@ -49,9 +49,7 @@ class Project:
         self.cluster.prints("squeue", {"--jobs": self._queue})
         self.folder.mkdir(parents=True, exist_ok=True)
         site = self.cluster.request().site
-        self.occupant, self.missing = create_workspace(
-            site, run, list(mounts), encode(dict(added)), dict(times), list(kept)
-        )
+        self.occupant, self.missing = create_workspace(site, run, list(mounts), encode(dict(added)), list(kept))
         return run
 
     def start(self, files, **settings):

@@ -15,7 +15,7 @@ from muster.login.summary import summarize
 def submit_run(project, request=None, name="1", continues="", **settings):
     project.upload({"a": "input"})
     files = {"settings.json": json.dumps({"batch": "slurm", "isManaged": False, **SETTINGS, **settings})}
-    workspace = {"mounts": [], "addedFiles": {}, "times": {}, "kept": []}
+    workspace = {"mounts": [], "addedFiles": {}, "kept": []}
     return submit(request or project.cluster.request(), name, files, [], workspace, continues)
 
 

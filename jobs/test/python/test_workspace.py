@@ -44,15 +44,14 @@ def test_a_job_writes_only_to_its_own_copy(project, settings):
     assert read_tree(project.folder / "upload") == {"a": "input"}
 
 
-def test_a_sweep_changes_neither_the_protection_nor_the_times_of_anothers_input(project):
+def test_a_sweep_does_not_change_the_protection_of_anothers_input(project):
     write_tree(project.folder / "kept", {"venv/a": ""})
     first = project.start({"a": "input", "b": "input"}, kept=["venv"], taskCount=2)
     protected = [first.files / "a", first.files / "venv/a"]
     for file in protected:
         file.chmod(0o444)
-    second = project.add_run("2", kept=["venv"], times={"b": 2000}, taskCount=2)
+    project.add_run("2", kept=["venv"], taskCount=2)
     assert not any(file.stat().st_mode & 0o200 for file in protected)
-    assert [(run.files / "b").stat().st_mtime for run in (first, second)] == [1000, 2000]
 
 
 @pytest.mark.parametrize(("has_ended", "cluster_name"), [(False, "here"), (True, "elsewhere"), (True, "here")])

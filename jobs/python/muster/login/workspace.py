@@ -37,7 +37,7 @@ MIN_SHARED_BYTES = 1_000_000
 
 
 def create_workspace(
-    site: Site, run: Run, mounts: List[Json], added_files: Dict[str, str], times: Dict[str, float], kept: List[str]
+    site: Site, run: Run, mounts: List[Json], added_files: Dict[str, str], kept: List[str]
 ) -> Tuple[Optional[str], List[str]]:
     """Copies the upload, the kept folders and the data.
 
@@ -47,7 +47,7 @@ def create_workspace(
         occupant = _claim_tree(site, run)
         files = run.files
         files.mkdir(parents=True)
-        _copy_upload(run, times)
+        _copy_upload(run)
         missing = restore_kept(run, kept, list(added_files))
     for mount in mounts:
         _mount(run, mount)
@@ -114,7 +114,7 @@ def _discard(tree: Path) -> None:
                 remove(draft)
 
 
-def _copy_upload(run: Run, times: Dict[str, float]) -> None:
+def _copy_upload(run: Run) -> None:
     upload, files = project_of(run) / "upload", run.files
     listing = read_listing(project_of(run))
     # A sweep's tasks never write to their input. But gzip and its like refuse a file with hard links.
@@ -124,12 +124,10 @@ def _copy_upload(run: Run, times: Dict[str, float]) -> None:
         entry = listing.pop(name, None)
         # Another sweep may have write-protected a file that it shares.
         is_protected = stats.st_nlink > 1 and not stats.st_mode & stat.S_IWUSR
-        needs_copy = stats.st_size < MIN_SHARED_BYTES or is_protected or name in values or name in times
+        needs_copy = stats.st_size < MIN_SHARED_BYTES or is_protected or name in values
         copy_entry(upload / name, files / name, is_shared=run.has_task_folders and not needs_copy)
         if entry is not None:
             apply_listing(files / name, entry)
-            if name in times:
-                os.utime(files / name, (times[name], times[name]))
     if listing:
         raise Failure(f"{min(listing)} is missing from the upload")
 
