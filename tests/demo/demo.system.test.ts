@@ -37,7 +37,7 @@ async function saveTerminalPicture(browser: Browser, output: string): Promise<vo
   const text = output
     .slice(output.indexOf('$ muster run'), output.indexOf('\nThe machine to pair'))
     // These lines describe the computer that takes the picture.
-    .replaceAll(/^ *(?:Using your locale|Not using your Python).*\n/gm, '')
+    .replaceAll(/^ *Not using your Python.*\n/gm, '')
     .replaceAll('&', '&amp;')
   const plot = readFileSync(join(PROJECT_ROOT, 'examples/analysis/pendulum.png'), 'base64')
   const { page, context } = await openPage(browser)

@@ -24,8 +24,10 @@ describe('slurm-lhc on one cloud', { tags: ['lxd-clouds', 'conda-channel'], time
 
   test('the head uses the cache, and connects directly while that is down', async () => {
     const cache = (await instances('cloud-a')).find(({ hostname }) => hostname === 'cache-cloud-a-0')
-    await ssh('sudo cvmfs_config probe lhcbdev.cern.ch')
+    // An unprivileged container has no autofs.
+    const mount = (name: string) => `sudo mkdir /cvmfs/${name}; sudo mount -t cvmfs ${name} /cvmfs/${name}`
+    await ssh(mount('lhcbdev.cern.ch'))
     expect(await cache?.run('systemctl stop squid; cat /var/log/squid/access.log')).toContain('lhcbdev.cern.ch')
-    expect(await ssh('sudo cvmfs_config probe atlas-condb.cern.ch')).toContain('OK')
+    expect(await ssh(`${mount('atlas-condb.cern.ch')}; findmnt -no SOURCE /cvmfs/atlas-condb.cern.ch`)).toBe('atlas-condb.cern.ch')
   })
 })

@@ -9,8 +9,8 @@ import { PROXY } from './internet.ts'
 
 /*
  * Each folder has a `laptop.sh` that sets up the researcher's environment and COMMAND. One copy runs on the laptop and
- * another through `muster run`, twice with an edit between. Their output, and all that changes in the folder
- * and beside it, must be equal.
+ * another through `muster run`: fresh, again after an edit, and then on the laptop. Their output, and all that changes
+ * in the folder and beside it, must be equal.
  */
 
 interface Trial {
@@ -48,6 +48,15 @@ const FOLDER_TRIALS: Readonly<Record<string, Trial>> = {
   'f18-linked-output': { edit: 'sed -i s/0.1/0.2/ train.py', options: '--allow-write ../disk' },
   'f22-figures-beside-code': { edit: 'echo newer >../data/in.csv', options: '--project ..' },
 }
+/** Trials of a project's path, history and packages. */
+const PATH_TRIALS: Readonly<Record<string, Trial>> = {
+  'f25-path-in-settings': { edit: 'touch data/more.csv' },
+  'f26-path-in-program': { edit: 'echo 7 >steps.txt' },
+  'f27-latex-table': { edit: 'sed -i s/new/newer/ main.py' },
+  'f28-history': { edit: 'echo 2 >data.csv; git commit -qam Correct' },
+  'f29-added-to-uv': { edit: PRINT_MORE },
+  'f31-poetry-version': { edit: PRINT_MORE },
+}
 const OWN_TRIALS: Readonly<Record<string, Trial>> = {
   snakemake: { edit: 'echo "rows: 5" >config.yaml', differs: '.snakemake' },
   submitit: { edit: 'sed -i s/2/33/ model.py', differs: 'logs' },
@@ -81,16 +90,15 @@ function defineListing({ differs }: Trial): string {
     changes() { diff <(echo "$BEFORE") <(list) | sed -En 's/^> //p; s/^< ([0-9]+ )*/was /p'; }`
 }
 
-/** Defines `muster`. On the laptop's side, it runs the command itself. On the other, no result may be held back. */
+/** Defines `muster`. On the laptop's side, it runs the command itself. */
 function defineMuster(side: 'here' | 'there', { outside, options = '' }: Trial): string {
   if (side === 'here') return 'muster() { shift 2; "$@"; }'
-  return `muster() {
-    local code=0
-    command muster run ${options} ${outside ? `--allow ${outside}` : ''} "\${@:2}" 2>"$TOP.log" || code=$?
-    cat "$TOP.log" >&2
-    [[ $code == 0 ]] && ! grep -q 'These changes stay on the cluster' "$TOP.log"
-  }`
+  return `muster() { command muster run ${options} ${outside ? `--allow ${outside}` : ''} "\${@:2}"; }`
 }
+
+/** Files in which people keep secrets, and which they list in `.gitignore`. */
+const SECRET_FILES = `kaggle.json .Renviron secrets.py config.yaml .env .envrc .npmrc credentials.json local_settings.py
+  key.pem token.txt .streamlit/secrets.toml`.split(/\s+/)
 
 const OPTIONS: TestOptions = { tags: ['slurm', 'conda-channel'], timeout: 900_000 }
 
@@ -108,16 +116,17 @@ describe('a job on Slurm gives the result that the laptop gives', OPTIONS, () =>
     copy(parent, name)
     const refused = `command muster run --yes -- "\${COMMAND[@]}" 2>&1 | grep -q -- --allow`
     const run = `muster run -- "\${COMMAND[@]}"; changes`
-    const twice = (side: 'here' | 'there') =>
+    const thrice = (side: 'here' | 'there') =>
       shell(`cd ${side}/${name}; TOP=$PWD; REMOTE=file://$PWD.git; git init -q --bare "$PWD.git"
         ${defineListing(trial)}
         ${defineMuster(side, trial)}
         source laptop.sh >&2; BEFORE=$(list)
         ${side === 'there' && trial.outside ? refused : ''}
-        ${run}; echo =====; ${trial.edit}; ${run}`)
-    const expected = await twice('here')
-    expect(await twice('there')).toBe(expected)
-    expect(new Set(expected.split('\n=====\n')).size, 'the edit changes the result').toBe(2)
+        ${run}; echo =====; ${trial.edit}; ${run}; echo =====; "\${COMMAND[@]}"; changes`)
+    const expected = await thrice('here')
+    expect(await thrice('there')).toBe(expected)
+    const [fresh, edited] = expected.split('\n=====\n')
+    expect(edited, 'the edit changes the result').not.toBe(fresh)
   }
 
   beforeAll(async () => {
@@ -139,10 +148,10 @@ describe('a job on Slurm gives the result that the laptop gives', OPTIONS, () =>
     const parent = join(OUTSIDE_DATA, 'trials-6')
     test.each(Object.entries(FOLDER_TRIALS))('%s', (name, trial) => compare(parent, name, trial))
 
-    test('f21: tasks that append to one table cause a warning, and can share a folder', async () => {
+    test('f21: tasks that append to one table fail the run, and can share a folder', async () => {
       copy(parent, 'f21-sweep-appends')
       const sweep = (options: string) => `cd there/f21-*; muster run ${options} --array 1-4%1 -- python3 main.py {}`
-      expect(await shell(`${sweep('')} 2>&1`)).toMatch(/Several tasks changed results\.csv.*--shared-folder/)
+      expect(await shell(`${sweep('')} 2>&1 || echo $?`)).toMatch(/results\.csv.*--shared-folder.*\n3$/s)
       expect(await shell(`${sweep('--shared-folder')}; sort results.csv`)).toBe('1,1\n2,4\n3,9\n4,16')
     })
   })
@@ -150,7 +159,7 @@ describe('a job on Slurm gives the result that the laptop gives', OPTIONS, () =>
   test('f24: MLflow continues on either side', { tags: ['outside-data'] }, async () => {
     copy(join(OUTSIDE_DATA, 'trials-6'), 'f24-mlflow')
     const output = await shell(`cd there/f24-*; source laptop.sh >&2; "\${COMMAND[@]}"
-      muster run --same-path -- "\${COMMAND[@]}"; "\${COMMAND[@]}"; find mlruns -name model.txt | wc -l`)
+      muster run -- "\${COMMAND[@]}"; "\${COMMAND[@]}"; find mlruns -name model.txt | wc -l`)
     expect(output).toBe('logged\nlogged\nlogged\n3')
   })
 
@@ -181,14 +190,37 @@ describe('a job on Slurm gives the result that the laptop gives', OPTIONS, () =>
     })
   })
 
+  describe('trials-7', { tags: ['outside-data'] }, () => {
+    const parent = join(OUTSIDE_DATA, 'trials-7/folders')
+    test.each(Object.entries(PATH_TRIALS))('%s', (name, trial) => compare(parent, name, trial))
+
+    test('f30: a result in the home is named', async () => {
+      copy(parent, 'f30-result-in-home')
+      expect(await shell('cd there/f30-*; muster run -- python3 main.py 2>&1 || true')).toContain('f30-results')
+    })
+  })
+
+  test('no file with secrets and no variable is sent without a yes, and each answer is remembered', async () => {
+    const names = SECRET_FILES.join(' ')
+    const output = await shell(`mkdir -p secrets/.streamlit; cd secrets; git init -q; export MODEL=large
+      for name in ${names}; do echo 'password = "sesame"' >$name; echo $name >>.gitignore; done
+      echo 'echo \${MODEL:-small} $(grep -rl sesam[e] .)' >job.sh
+      muster run -- sh job.sh || echo stopped
+      muster run $(printf -- '--without %s ' ${names}) --env MODEL -- sh job.sh
+      ssh campus 'grep -rlF \\"sesame\\" muster-runs' || true
+      muster run --allow config.yaml -- sh job.sh`)
+    expect(output).toBe('stopped\nlarge\nlarge ./config.yaml')
+  })
+
   describe('trials-5', { tags: ['outside-data'] }, () => {
     const parent = join(OUTSIDE_DATA, 'trials-5')
     test.each(Object.entries(TRIALS))('%s', (name, trial) => compare(parent, name, trial))
 
     test("f12: the program that a job builds waits for her yes, and is then hers and the next job's", async () => {
       copy(parent, 'f12-build-then-run')
-      const commands = 'source laptop.sh >&2; ./sim; muster logs --accept sim >&2; muster run -- ./sim; ./sim'
-      expect(await shell(`cd there/f12-*; ${commands}`)).toBe('old model\nnew model\nnew model')
+      const commands = `set +e; source laptop.sh >&2; muster run -- ./sim || echo stopped; set -e
+        ./sim; muster run --accept sim -- ./sim; ./sim`
+      expect(await shell(`cd there/f12-*; ${commands}`)).toBe('stopped\nold model\nnew model\nnew model')
     })
   })
 })

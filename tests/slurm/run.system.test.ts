@@ -53,18 +53,17 @@ describe(`jobs from a laptop on ${TESTED_BATCH}`, { tags: needsOf(TESTED_BATCH),
       'clouds.yaml': 'mine',
       notes: 'old',
       'job.sh': `ls -A >&2; printf '[%s]' "$@" ${inJob.size}; mv in out; echo new >notes
-mkdir .git; touch .git/hook lab.yaml; ln -s /etc up; exit 7`,
+mkdir .git; touch .git/hook next.sh; ln -s /etc up; exit 7`,
     })
     const args = ['a b', `'"$HOME\`x\``, '', '--json', '*\n']
-    const ended = await laptop.muster(folder, ['run', '--cpus', '2', '--memory', '0.5G', '--', 'sh', 'job.sh', ...args])
-      .ended
+    const options = ['--cpus', '2', '--memory', '0.5G', '--without', 'clouds.yaml']
+    const ended = await laptop.muster(folder, ['run', ...options, '--', 'sh', 'job.sh', ...args]).ended
     expect(ended.stdout, ended.stderr).toBe([...args, '2', '512'].map((arg) => `[${arg}]`).join(''))
     expect(ended.code).toBe(7)
     expect(ended.stderr).toContain('#top\n.musterignore\nin\njob.sh\nnotes\n')
     expect(ended.stderr).toContain('failed with exit code 7')
     expect(ended.stderr).toContain('are not fetched: up\n')
-    expect(ended.stderr).toContain('Credentials are not copied: clouds.yaml')
-    expect(ended.stderr).toContain('--accept lab.yaml')
+    expect(ended.stderr).toContain('--accept next.sh')
     const accepted = await laptop.muster(folder, ['logs', '--accept', '.']).ended
     expect(accepted.code, accepted.stderr).toBe(7)
     expect(existsSync(join(folder, 'in'))).toBe(false)
@@ -101,7 +100,7 @@ mkdir .git; touch .git/hook lab.yaml; ln -s /etc up; exit 7`,
   test('an impossible request is refused before the upload, with the sizes of the workers', async () => {
     const { code, stderr } = await laptop.muster(laptop.project({ a: '' }), ['run', '--gpus', '1', '--', 'true']).ended
     expect(stderr).toMatch(
-      /^Using your locale.*\nerror\[job-rejected\]: No worker of lab has GPUs.*\n.*4 CPUs, 2\.\dG of memory/,
+      /^error\[job-rejected\]: No worker of lab has GPUs.*\n.*4 CPUs, 2\.\dG of memory/,
     )
     expect(code).toBe(65)
   })
@@ -151,7 +150,7 @@ except KeyboardInterrupt: open('saved.csv', 'w').close(); print('saving'); exit(
     await printed(run, /poked/)
     expect(await run.stop('SIGINT')).toMatchObject({ code: 3, stdout: 'got late\npoked\nsaving\n' })
     expect(run.stderr()).toMatch(
-      /saved.csv\nTime [\d.]+ s of 60 min, peak memory 1\d\dM of 512M, 0\.\d of 1 CPU busy\.\n$/,
+      /Time [\d.]+ s of 60 min, peak memory 1\d\dM of 512M, 0\.\d of 1 CPU busy\.\n.*saved.csv\n$/,
     )
   })
 
@@ -200,7 +199,25 @@ except KeyboardInterrupt: open('saved.csv', 'w').close(); print('saving'); exit(
     await laptop.head.run(`${cancel} ${pending} ${job}`)
     await expect.poll(holders, { timeout: 60_000, interval: 1000 }).toEqual([])
     const line = `${[...`a b ${value}`].toReversed().join('')}\n`
-    expect((await laptop.muster(folder, ['logs', job]).ended).stdout).toBe(line + line)
+    expect((await laptop.muster(folder, ['logs', job]).ended).stdout).toBe(line)
+  })
+
+  test('an interrupted job starts afresh, and a later one can continue from its files', async () => {
+    const folder = laptop.project({ 'results.csv': '0\n' })
+    const script = `echo 1 | tee -a results.csv; ${awaitGate('afresh')}; echo 2 | tee -a results.csv`
+    const run = laptop.muster(folder, ['run', '--', 'sh', '-c', script])
+    const [, job = ''] = await printed(run, /Submitted job (\d+)/)
+    await printed(run, /^1\n/)
+    await laptop.requeue(job)
+    await printed(run, /was interrupted, and starts afresh/)
+    openGate('afresh')
+    expect(await run.ended).toMatchObject({ code: 3, stderr: expect.stringContaining(`muster logs ${job}`) })
+    expect(await outputOf(laptop.muster(folder, ['logs', job]))).toBe('1\n2\n')
+    expect(read(folder, 'results.csv')).toBe('0\n1\n2\n')
+
+    const resumed = ['run', '--retry', job, '--resume', '--', 'sh', '-c', 'echo 3 >>results.csv']
+    await outputOf(laptop.muster(folder, resumed))
+    expect(read(folder, 'results.csv')).toBe('0\n1\n3\n')
   })
 
   test('the runs of another cluster with the same home are not listed, and keep their secrets', async () => {
@@ -337,8 +354,8 @@ ${disguise}`)
       await expect.poll(() => outputOf(laptop.muster(folder, ['jobs']))).toMatch(new RegExp(`^${first} +running`, 'm'))
       openGate('both')
       // From another folder, and twice at once.
-      const outputs = [1, 2].map(() => outputOf(laptop.muster(laptop.project({}), ['logs', first])))
-      expect(await Promise.all(outputs)).toEqual(Array(2).fill('gone\ninput\nnotes\nout.txt\n'))
+      const both = await Promise.all([1, 2].map(() => laptop.muster(laptop.project({}), ['logs', first]).ended))
+      expect(both).toMatchObject(Array(2).fill({ code: 3, stdout: 'gone\ninput\nnotes\nout.txt\n' }))
       const { stdout, stderr } = await laptop.muster(folder, ['logs', '--json']).ended
       expect(JSON.parse(stderr.split('\n')[0] ?? '')).toEqual({ stdout: 'input\nnotes\nout.txt\n' })
       expect(JSON.parse(stdout)).toMatchObject({
@@ -418,7 +435,7 @@ ${disguise}`)
 
       const huge = await run('truncate -s 3G huge.dat')
       expect(huge).toMatchObject({
-        code: 1,
+        code: 3,
         stderr: expect.stringMatching(/3.2 GB in 1 file, and were not.*\n.* --yes/),
       })
       expect(globSync('muster-runs/.data/*/v-*/a', { cwd: laptop.clusterHome })).toHaveLength(1)

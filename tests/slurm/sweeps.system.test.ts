@@ -230,7 +230,8 @@ cd $SLURM_SUBMIT_DIR; echo $SLURM_CPUS_PER_TASK $SLURM_MEM_PER_NODE; srun sh -c 
       const folder = laptop.project(input)
       const script = `cat {} >>all.log; rm gone; cp "{}" "only-$(cat {}).dat"; id -un
 if grep -q 1 '{}'; then mkdir x; touch x/y; elif grep -q 2 {}; then touch X; fi`
-      await outputOf(laptop.muster(folder, ['run', '--each', 'in/*.csv', '--', 'sh', '-ec', script]))
+      const ended = await laptop.muster(folder, ['run', '--each', 'in/*.csv', '--', 'sh', '-ec', script]).ended
+      expect(ended).toMatchObject({ code: 3, stderr: expect.stringMatching(/all\.log.*gone.*--shared-folder/s) })
       const own = ['a_b', 'it_s_x_', 'line_break'].flatMap((name, at) => [
         [`job-N/${name}/all.log`, `old${at + 1}`],
         [`job-N/${name}.log`, 'emmy\n'],

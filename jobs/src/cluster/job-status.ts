@@ -25,6 +25,8 @@ export const JobStatus = Type.Object({
   node: Type.String(),
   reason: Type.String(),
   tasks: Type.Optional(TaskCounts),
+  /** If it has started afresh: the bytes that earlier attempts wrote to standard output. */
+  freshOffset: Type.Optional(Count),
   /** The unfinished jobs that it has submitted. */
   children: Type.Optional(Type.Array(Type.Object({ job: Type.String(), state: Type.String(), reason: Type.String() }))),
 })

@@ -13,6 +13,7 @@ import { explainSoftwareFailure } from '../software/explain-failure.ts'
 import { type RunRecord, readRecord } from '../submit/run-record.ts'
 import { explainFileFailure } from './explain-files.ts'
 import { type FetchOptions, fetchResults, NOTHING_FETCHED } from './fetch-results.ts'
+import type { FollowedStatus } from './follow.ts'
 import { errorOf, formatWarning, readProblems } from './problems.ts'
 import { formatUsage, memoryHint, readSummary, type Summary } from './summary.ts'
 
@@ -45,7 +46,7 @@ export async function finishJob(
   deps: JobsDeps,
   connection: Connection,
   run: Run,
-  status: JobStatus,
+  status: FollowedStatus,
   options: FinishOptions = {},
 ): Promise<ExitCode> {
   const { terminal } = deps
@@ -93,7 +94,7 @@ async function bringResults(
   deps: JobsDeps,
   connection: Connection,
   run: Run,
-  status: JobStatus,
+  status: FollowedStatus,
   options: FinishOptions,
 ) {
   // If the site has purged the job's files, only this computer knows that it had any.
@@ -111,6 +112,11 @@ async function bringResults(
     // Another command may have fetched them.
     const earlier = options.to === undefined ? await readProblems(deps, run.name) : []
     const problems = [...earlier, ...fetched.problems, ...(waiting?.isDeclined === false ? [waiting] : [])]
+    if (status.hasRepeatedOutput === true) {
+      const logs = await formatJobCommand(deps, connection.host, `logs ${run.job}`)
+      const message = `The output begins with that of an attempt of job ${run.job} that was interrupted`
+      problems.push({ message, hint: `For only the last attempt's output, run: ${logs}`, paths: [] })
+    }
     return { results, error: problems.length === 0 ? undefined : errorOf(problems) }
   } catch (error) {
     if (!(error instanceof CliError)) throw error

@@ -29,7 +29,7 @@ export interface FollowOptions {
   /** Shows only the log of this task of a sweep. */
   readonly task?: string
   /** The bytes and the state that were shown. It is updated, so that another call can continue. */
-  readonly seen?: Record<Stream, number> & { state?: string | undefined }
+  readonly seen?: Record<Stream, number> & { state?: string | undefined; firstOutput?: number }
   /** Whether this command supplies the job's input, which stays open while it follows. */
   readonly hasInput?: boolean
   /** Whether any outage of the head or its queue ends the wait, even one that may pass. */
@@ -38,6 +38,12 @@ export interface FollowOptions {
   readonly onOutput?: (stream: 'stdout' | 'stderr', bytes: Uint8Array) => void
   /** Called repeatedly while a notebook's server is running. */
   readonly onNotebook?: (server: { readonly node: string; readonly port: number; readonly token: string }) => void
+}
+
+/** A job's status after its output was shown. */
+export interface FollowedStatus extends JobStatus {
+  /** Whether a file or a pipe has got the output of an interrupted attempt too. */
+  readonly hasRepeatedOutput?: boolean
 }
 
 /** Time in which a job starts on a free worker. Until then, it is not said to wait. */
@@ -77,7 +83,7 @@ export async function followJob(
   connection: Connection,
   run: Run,
   options: FollowOptions = {},
-): Promise<JobStatus> {
+): Promise<FollowedStatus> {
   const { terminal, clock, signal } = deps
   const { until = 'end', task = '', failsFast = false, onOutput = terminal.relay, onNotebook } = options
   const { seen = { setup: 0, stdout: 0, stderr: 0 } } = options
@@ -124,7 +130,7 @@ export async function followJob(
     status = next
     if (task !== '') return
     if (next.state === 'PENDING' && next.reason !== 'JobHeld' && seen.state?.startsWith('is running'))
-      terminal.warn(`Job ${run.job} was requeued, usually because its worker was lost. Its command will start again.`)
+      terminal.warn(`Job ${run.job} was requeued, usually because its worker was lost.`)
     const mayStartAtOnce = until !== 'once' && needsWorker(next) && clock.monotonic() < startedAt + START_MS
     const text = (mayStartAtOnce ? undefined : formatProgress(next)) ?? seen.state
     if (text !== seen.state) terminal.note(`Job ${run.job} ${text}.`)
@@ -162,8 +168,10 @@ export async function followJob(
 
   function onEvent(event: EventOf<'follow'>): void {
     if ('stream' in event) {
+      const bytes = Buffer.from(event.data, 'base64')
+      if (event.stream === 'stdout') seen.firstOutput ??= event.offset - bytes.length
       seen[event.stream] = event.offset
-      show(event.stream, Buffer.from(event.data, 'base64'))
+      show(event.stream, bytes)
       return
     }
     const { state, node } = event.status
@@ -176,7 +184,7 @@ export async function followJob(
 
   try {
     await reconnecting(deps, connection.host, (onConnected) => {
-      const { state: _, ...offsets } = seen
+      const offsets = { setup: seen.setup, stdout: seen.stdout, stderr: seen.stderr }
       const params = { name: run.name, until, task, hasInput: options.hasInput === true, offsets }
       return connection.call('follow', params, AbortSignal.any([signal, done.signal]), (event) => {
         onConnected()
@@ -195,5 +203,6 @@ export async function followJob(
   }
   if (status === undefined)
     throw new CliError('job-failed', `${connection.host} did not report the status of job ${run.job}`)
-  return status
+  const isRepeated = (seen.firstOutput ?? Number.POSITIVE_INFINITY) < (status.freshOffset ?? 0)
+  return isRepeated && terminal.columns === undefined ? { ...status, hasRepeatedOutput: true } : status
 }

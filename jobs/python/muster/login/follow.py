@@ -7,6 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Dict, List
 
+from muster.attempts import output_offsets
 from muster.batch.plain import Plain
 from muster.errors import Failure
 from muster.login.notices import read_cluster_notices
@@ -79,6 +80,11 @@ def follow(request: Request, name: str, until: str, task: str, has_input: bool, 
         if schedule.is_due():
             is_ready = until == "session" and run.has("session-ready")
             status = read_status(run)
+            fresh = output_offsets(run).get("stdout", 0)
+            if fresh:
+                # What an interrupted attempt has printed is no part of the output.
+                offsets["stdout"] = max(offsets["stdout"], fresh)
+                status = {**status, "freshOffset": fresh}
             notebook, notices = run.read("notebook"), read_cluster_notices()
             request.emit({"status": status, "notebook": notebook, "isPlain": is_plain, "notices": notices})
             is_done = is_final(status) or is_ready or until == "once" or (bool(task) and number in run.task_codes())
