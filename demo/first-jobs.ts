@@ -21,7 +21,6 @@ export async function runAnalysis(cli: DemoCli): Promise<boolean> {
   const plot = join(CHECKOUT, PLOT)
   // The plot of an earlier run would prove nothing.
   await rm(plot, { force: true })
-  // Without --project, it would ask whether the whole checkout is the project.
-  const { code } = await cli.show('cd examples/analysis && muster run --project . -- python analyze.py', CHECKOUT)
+  const { code } = await cli.show('cd examples/analysis && muster run -- python analyze.py', CHECKOUT)
   return code === 0 && (await readFile(plot, 'latin1').catch(() => '')).startsWith('\x89PNG')
 }

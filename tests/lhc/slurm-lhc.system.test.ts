@@ -28,6 +28,8 @@ describe('slurm-lhc on one cloud', { tags: ['lxd-clouds', 'conda-channel'], time
     const mount = (name: string) => `sudo mkdir /cvmfs/${name}; sudo mount -t cvmfs ${name} /cvmfs/${name}`
     await ssh(mount('lhcbdev.cern.ch'))
     expect(await cache?.run('systemctl stop squid; cat /var/log/squid/access.log')).toContain('lhcbdev.cern.ch')
-    expect(await ssh(`${mount('atlas-condb.cern.ch')}; findmnt -no SOURCE /cvmfs/atlas-condb.cern.ch`)).toBe('atlas-condb.cern.ch')
+    expect(await ssh(`${mount('atlas-condb.cern.ch')}; findmnt -no SOURCE /cvmfs/atlas-condb.cern.ch`)).toBe(
+      'atlas-condb.cern.ch',
+    )
   })
 })

@@ -99,9 +99,7 @@ mkdir .git; touch .git/hook next.sh; ln -s /etc up; exit 7`,
 
   test('an impossible request is refused before the upload, with the sizes of the workers', async () => {
     const { code, stderr } = await laptop.muster(laptop.project({ a: '' }), ['run', '--gpus', '1', '--', 'true']).ended
-    expect(stderr).toMatch(
-      /^error\[job-rejected\]: No worker of lab has GPUs.*\n.*4 CPUs, 2\.\dG of memory/,
-    )
+    expect(stderr).toMatch(/^error\[job-rejected\]: No worker of lab has GPUs.*\n.*4 CPUs, 2\.\dG of memory/)
     expect(code).toBe(65)
   })
 

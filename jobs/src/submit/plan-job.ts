@@ -96,7 +96,7 @@ export async function planJob(
   const directives = readDirectives(scan.entry?.text ?? '', flags.sbatch)
   const sweep = request.retry?.sweep ?? planTasks(folder, planned, { array: directives.array, ...flags })
   if (sweep !== undefined && flags.resume === true)
-    throw new CliError('usage', "--resume is for a single job", {
+    throw new CliError('usage', '--resume is for a single job', {
       hint: "With --shared-folder, a sweep's interrupted task finds its checkpoints.",
     })
   const ownScripts = scan.scripts.filter(({ isSubmitted }) => !isSubmitted)

@@ -47,7 +47,10 @@ export function addSubmitOptions(command: Command, defaultTime: string): Command
         parseTime,
       )
       .optionsGroup('Software, data and variables:')
-      .option('--software <file>', 'A file to install, "none" or HOST:FOLDER for the machine\'s own (remembered), or "auto" (default: your environment)')
+      .option(
+        '--software <file>',
+        'A file to install, "none" or HOST:FOLDER for the machine\'s own (remembered), or "auto" (default: your environment)',
+      )
       .option('--container <image>', 'Run in a container: docker://NAME or a .sif file')
       .option('--data <path>', 'Read-only input that jobs share: a path or s3://BUCKET/PREFIX (repeatable)', repeated)
       .option(
