@@ -75,9 +75,8 @@ const SPAWNING_FILES = Object.values({
   ],
   'is passed open files': ['vm-agent/src/apply/filesystem/extended-attributes.ts'],
   'is called by synchronous code: the planning of a job, or a signal handler': [
-    'jobs/src/laptop/git-ignored.ts',
+    'jobs/src/laptop/git.ts',
     'jobs/src/laptop/libraries.ts',
-    'jobs/src/laptop/repository.ts',
     'jobs/src/software/installed/imports.ts',
     'jobs/src/software/installed/r-library.ts',
     'jobs/src/submit/job-streams.ts',

@@ -8,7 +8,7 @@ import { startCoordinatorHere } from './cli/harness/in-process-coordinator.ts'
 const LIMITS = {
   commands: 85,
   optionNames: 153,
-  optionsOfOneCommand: 29,
+  optionsOfOneCommand: 31,
   optionsOfUp: 24,
   apiOperations: 146,
   definitionKeys: 109,

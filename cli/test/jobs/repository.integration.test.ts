@@ -1,13 +1,15 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { PLACEHOLDER } from '@muster/jobs/laptop/repository.ts'
 import { describe, expect, test } from 'vitest'
 import { createLaptop } from '../laptop.ts'
 import { createCluster } from './cluster.ts'
 
 const QUERIES = `git diff --raw; git diff-index --name-status HEAD; git diff --cached --no-renames; git rev-parse --short HEAD
 git rev-parse HEAD; git branch --show-current; git describe --always --dirty; git describe --tags --always
-git log -1 --format=%s; git show -s --format=%ci; git rev-parse --show-prefix; git status --short; git diff --full-index`
+git log -1 --format=%s; git show -s --format=%ci; git rev-parse --show-prefix; git status --short; git diff --full-index
+git rev-list --count HEAD; git log --format=%H%d; git log --format=%s -- data; git ls-files --stage; git status --porcelain=v2`
 
 function createRepository(commands: string) {
   const cluster = createCluster()
@@ -42,9 +44,13 @@ describe("a job's repository", { tags: ['git', 'rsync', 'python3'] }, () => {
       'local',
     ],
     ['a merge', 'git branch side; next 2; next 3; git tag v1; git checkout side; next 4; git merge main', 'local/sub'],
-    ['a rename after the tag', 'git tag v1; git mv data sub/b; echo more >>sub/b; git commit -am 2', 'local'],
+    ['a rename after the tag', 'git tag v1; git mv data sub/b; git commit -am 2', 'local'],
     ['a project in a subfolder', 'next 2; touch sub/.musterignore', 'local/sub'],
-    ['no changes', 'ln -s data link; head -c 600000 /dev/zero >large; git add .; next 2', 'local'],
+    [
+      'no changes',
+      'ln -s data link; touch -h -d 2001-01-01 link; head -c 600000 /dev/zero >large; git add .; next 2',
+      'local',
+    ],
     [
       'staged changes',
       'echo 1 >new; echo 2 >>data; git add .; echo 3 >>data; echo 4 >later; git add -N later',
@@ -53,11 +59,24 @@ describe("a job's repository", { tags: ['git', 'rsync', 'python3'] }, () => {
     ['a new mode', 'chmod +x data', 'local'],
     ['its own settings', 'git config core.abbrev 12; touch notes; echo notes >.git/info/exclude', 'local'],
     ['a work tree', 'git tag v1; git worktree add --detach ../other', 'other'],
+    ['a shallow clone', 'next 2; next 3; git clone --depth 2 "file://$PWD" ../other', 'other'],
+    [
+      'a partial clone',
+      'echo 2 >data; git add .; next 2; git config uploadpack.allowFilter 1; git clone --filter=blob:none "file://$PWD" ../other',
+      'other',
+    ],
+    ['packed references and a split index', 'git tag -am v1 v1; git gc -q; git update-index --split-index', 'local'],
+    ['SHA-256', 'rm -rf .git; git init --object-format=sha256; git add .; next 1; next 2; echo 2 >>data', 'local'],
+    [
+      'an edit that keeps the size and the time',
+      'touch -d 2001-01-01 data; git add .; sleep 1; echo next >data; touch -d 2001-01-01 data',
+      'local',
+    ],
   ])('responds as on the laptop, with %s', async (_, commands, folder) => {
     const { shell, muster } = createRepository(commands)
     const { stdout, stderr } = await muster(['run', '--', 'sh', '-ec', QUERIES], folder)
     expect(stdout, stderr).toBe(shell(QUERIES, folder))
-    expect(stderr).not.toMatch(/Repositories|above its folder|only the commits/)
+    expect(stderr).not.toMatch(/Repositories|above its folder|history/)
   })
 
   test('shows what the job itself has changed', async () => {
@@ -66,12 +85,79 @@ describe("a job's repository", { tags: ['git', 'rsync', 'python3'] }, () => {
     expect((await createRepository('').run(script)).stdout).toBe(expected)
   })
 
-  test('names a deleted file without having its content', async () => {
-    const { run, shell } = createRepository('echo hush >gone; git add .; next 2; rm gone; git mv data moved')
-    const names = 'git status --short; git diff --raw; git describe --always --dirty'
-    expect((await run(names)).stdout).toBe(shell(names))
-    const { stdout } = await run('git diff; git cat-file --batch --batch-all-objects')
-    expect([stdout.includes('was not sent'), stdout.includes('hush')]).toEqual([true, false])
+  test.each([
+    [
+      'before the first commit',
+      'rm -rf .git .env; git init -b new; git add data',
+      'git status --porcelain; git diff --cached',
+    ],
+    [
+      'with deleted files',
+      'rm data; git rm -q sub/a; echo 1 >new; git add new',
+      'git status -s; git describe --always --dirty',
+    ],
+    [
+      'with a rename that was edited',
+      'seq 50 >data; git add .; next 2; git mv data b; echo 1 >>b; git add b',
+      'git status -s; git diff HEAD',
+    ],
+    [
+      'in a submodule and in another repository inside',
+      `git init ../lib; (cd ../lib; echo 1 >f; git add .; next Lib); git -c protocol.file.allow=always submodule add ../lib
+      next 2; echo 2 >>lib/f; git init inner; cd inner; next Inner`,
+      'git -C lib log; git -C lib diff; git -C inner log; git submodule status; git status -s; git diff',
+    ],
+  ])('responds as on the laptop %s', async (_, commands, queries) => {
+    const { run, shell } = createRepository(commands)
+    expect((await run(queries)).stdout).toBe(shell(queries))
+  })
+
+  test('names the option for an earlier version, which still leaves out what must stay here', async () => {
+    const { run, shell } = createRepository(`echo hush1 >private; echo hush2 >id_rsa; echo hush3 >notes; echo old >gone
+      git add .; next 2; git rm -q gone id_rsa notes; echo private >.musterignore; echo notes >.gitignore; echo new >data
+      git add .; next 3; echo hush4 >data; git stash; git checkout -b side; echo other >data; git add .; next 4; git checkout main`)
+    const everything = 'git cat-file --batch --batch-all-objects'
+    const queries = 'git show HEAD~:data HEAD~:gone; git diff side -- data; git blame data'
+    await expect(run('git show HEAD~:data')).rejects.toThrow('Add --git-history')
+    expect((await run(queries, '--git-history')).stdout).toBe(shell(queries))
+    expect((await run(everything, '--git-history')).stdout).not.toContain('hush')
+    expect((await run(everything)).stdout).not.toMatch(/hush|^(old|other)$/m)
+  })
+
+  test('has no content from above the project', async () => {
+    const { muster } = createRepository('touch sub/.musterignore; echo above >data; git add .; next 2')
+    const args = ['run', '--project', '.', '--git-history', '--', 'git', 'cat-file', '--batch', '--batch-all-objects']
+    expect(await muster(args, 'local/sub')).toMatchObject({
+      code: 0,
+      stdout: expect.not.stringMatching(/^(text|above)$/m),
+    })
+  })
+
+  test('fails at the end of a long history, unless it is sent', { tags: ['slow'] }, async () => {
+    const { run } =
+      createRepository(`seq 10010 | sed 's|.*|commit refs/heads/long\\ncommitter A <a> & +0000\\ndata 0|' |
+      git fast-import --quiet; git symbolic-ref HEAD refs/heads/long; git tag -am v1 v1 HEAD~10005`)
+    const script =
+      'git describe | cut -d- -f2; git rev-list --count HEAD || echo failed; git log -- data || echo failed'
+    expect((await run(script)).stdout).toBe('10005\nfailed\nfailed\n')
+    expect((await run(script, '--git-history')).stdout).toBe('10005\n10010\n')
+  })
+
+  test('packs only what is new', async () => {
+    const { run, shell } = createRepository('next 2')
+    const listPacks = async () => (await run('stat -c "%n %y" .git/objects/pack/*.pack')).stdout.split('\n')
+    const first = await listPacks()
+    shell('echo more >>data')
+    expect(await listPacks()).toEqual(first)
+    shell('git commit --allow-empty -m 3')
+    expect(await listPacks()).toEqual(expect.toSatisfy((all) => all.length === first.length + 1))
+  })
+
+  test('keeps a commit of the job from her repository', async () => {
+    const { muster, shell } = createRepository('')
+    const script = 'echo more >>data; git commit -qam Job; git log --format=%s'
+    expect((await muster(['run', '--', 'sh', '-ec', script])).stdout).toBe('Job\nFirst\n')
+    expect(shell('git log --format=%s')).toBe('First\n')
   })
 
   test.each(['git checkout -- data', 'git -C . reset -q --hard'])("%s undoes the job's own edit", async (undo) => {
@@ -81,37 +167,24 @@ describe("a job's repository", { tags: ['git', 'rsync', 'python3'] }, () => {
     expect(read('local/data')).toBe(before)
   })
 
-  test.each(['git checkout -- diff gone', 'git reset --hard', 'git show HEAD:diff'])(
-    '%s fails without the earlier version, and neither deletes nor replaces her file',
+  test.each(['checkout -- key', 'restore key'])(
+    'her edit outlasts "git %s" without the earlier version, until she names the file',
     async (restore) => {
-      const edit = 'seq 200000 >diff; echo 1 >gone; git add .; next 2; rm gone; echo mine >>diff'
-      const { run, shell } = createRepository(edit)
-      expect((await run(`${restore} >/dev/null || echo failed`, '--accept', '.')).stdout).toBe('failed\n')
-      expect(shell('tail -n 1 diff; test ! -e gone')).toBe('mine\n')
-    },
-  )
-
-  test.each(['checkout -- large', 'reset --hard'])(
-    'her edit outlasts "%s" by a git that is not the one on the PATH, until she names the file',
-    async (restore) => {
-      const { shell, muster } = createRepository('seq 200000 >large; git add .; next 2; echo mine >>large')
-      const script = `/usr/bin/git ${restore} || rm data; ls`
-      const { stdout, stderr } = await muster(['run', '--accept', '.', '--yes', '--', 'sh', '-ec', script])
-      expect([stdout, shell('tail -n 1 large; ls')]).toEqual(['sub\n', 'mine\nlarge\nsub\n'])
-      expect(stderr).toContain('--accept large')
-      await muster(['logs', '--accept', 'large'])
+      const { shell, muster } =
+        createRepository(`echo 'key filter=crypt' >.gitattributes; git config filter.crypt.clean rev
+        echo first >key; git add .; next 2; echo mine >key`)
+      const { stderr } = await muster(['run', '--accept', '.', '--yes', '--', 'sh', '-ec', `git ${restore} || rm data`])
+      expect(shell('cat key; ls')).toBe('mine\nkey\nsub\n')
+      expect(stderr).toContain('--accept key')
+      await muster(['logs', '--accept', 'key'])
       expect(shell('ls')).toBe('sub\n')
     },
   )
 
-  test.each([
-    'git diff -- large gone | git apply -R',
-    'GIT_REPLACE_REF_BASE=refs/not-sent/ /usr/bin/git checkout -- large gone; echo more >>large',
-  ])('a placeholder does not arrive after: %s', async (restore) => {
-    const edit = 'seq 200000 >large; echo 1 >gone; git add .; next 2; rm gone; echo mine >>large'
-    const { run, shell } = createRepository(edit)
-    await expect(run(restore, '--accept', '.')).rejects.toThrow(/placeholder.*: gone, large/)
-    expect(shell('tail -n 1 large; test ! -e gone')).toBe('mine\n')
+  test("the placeholder of an earlier release's job does not arrive", async () => {
+    const { run, read } = createRepository('')
+    await expect(run(`echo '${PLACEHOLDER}' >data`, '--accept', '.')).rejects.toThrow(/placeholder.*: data/)
+    expect(read('local/data')).toBe('text\n')
   })
 
   test('does not take its index from another repository', async () => {
@@ -119,10 +192,6 @@ describe("a job's repository", { tags: ['git', 'rsync', 'python3'] }, () => {
       'git init ../other; cd ../other; touch diary; git add .; ln -sf "$PWD/.git/index" ../local/.git/index',
     )
     expect((await run('git ls-files')).stdout).toBe('.env\ndata\nsub/a\n')
-  })
-
-  test('lacks the history, which a job that counts commits is warned about', async () => {
-    expect((await createRepository('next 2').run('git rev-list --count HEAD')).stderr).toContain('only the commits')
   })
 
   test('has no remote, and no file that is not uploaded', async () => {
@@ -134,7 +203,10 @@ describe("a job's repository", { tags: ['git', 'rsync', 'python3'] }, () => {
     'is not taken from another folder, after: %s',
     async (command) => {
       const { muster } = createRepository(`mkdir ../clone; cd ../clone; ${command}`)
-      expect(await muster(['run', '--', 'sh', '-c', 'test ! -e .git'], 'clone')).toMatchObject({ code: 0 })
+      expect(await muster(['run', '--', 'git', 'log'], 'clone')).toMatchObject({
+        code: 128,
+        stderr: expect.stringContaining('could not send this repository'),
+      })
     },
   )
 

@@ -25,6 +25,8 @@ export interface WorkspaceRequest {
   readonly mounts: readonly MountRequest[]
   /** In base64. */
   readonly addedFiles: ByPath<string>
+  /** The modification times of the project's links in epoch seconds, by which git sees that they are unchanged. */
+  readonly linkTimes: ByPath<number>
   /** The environments and repositories of earlier jobs that it gets. The cluster deletes all others. */
   readonly kept: Strings
 }

@@ -115,6 +115,8 @@ export interface Sync {
   readonly target: string
   /** For data, the path under which the job finds it. */
   readonly dataName?: string
+  /** Whether only its progress is shown. */
+  readonly isQuiet?: boolean
 }
 
 /** Sends what has changed, and reports how much that was. */
@@ -139,7 +141,7 @@ export async function upload(deps: ComputerDeps, connection: Connection, sync: S
   const bytes = changed.length === 0 ? 0 : await send(deps, connection, sync, changed)
   if ([...synced.keys()].some(isEdited)) await saveSynced(deps, id, files.versions)
 
-  if (files.fileCount === 0) return
+  if (files.fileCount === 0 || sync.isQuiet) return
   const count = `${changed.length < files.stats.size ? `${changed.length} of ` : ''}${formatCount(files.fileCount, 'file')}`
   deps.terminal.note(
     changed.length === 0

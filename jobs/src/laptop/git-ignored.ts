@@ -1,18 +1,15 @@
-import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import type { Environment } from '@muster/runtime/workstation/environment.ts'
 import { followLinks, pathBelow, readStart, withParents } from '@muster/runtime/workstation/inspect-file.ts'
 import ignore, { type Ignore } from 'ignore'
+import { ifGitSucceeds, openGit } from './git.ts'
 
 /** What git makes of a file. One whose changes the user has hidden with `git update-index` counts as ignored. */
 export type GitState = 'tracked' | 'untracked' | 'ignored'
 
 /** Returns the state of a file, by its path relative to one folder. */
 export type GitView = (path: string) => GitState
-
-const GIT_TIMEOUT_MS = 60_000
-const MAX_OUTPUT_BYTES = 2 ** 28
 
 /**
  * Finds out what git ignores in a real folder. Submodules and other repositories inside it have their own rules.
@@ -40,21 +37,11 @@ export function openGitView(environment: Environment, folder: string, root: stri
   }
 }
 
-/**
- * Lists the files of a folder that git does not ignore. Undefined if git is missing or fails.
- *
- * The repository's configuration may be a stranger's. This command compares no content, so it runs no filter, and its file
- * system monitor and transports are switched off.
- */
-function listUnignored({ childEnv, variables }: Environment, top: string, folder: string) {
-  const repository = [`--git-dir=${join(top, '.git')}`, `--work-tree=${top}`, '-c', 'core.fsmonitor=', '--no-pager']
+/** Lists the files of a folder that git does not ignore. Undefined if git is missing or fails. */
+function listUnignored(environment: Environment, top: string, folder: string) {
   const command = ['ls-files', '-z', '-v', '--cached', '--others', '--exclude-standard']
-  // These two decide where the user's global excludes are.
-  const { XDG_CONFIG_HOME, GIT_CONFIG_GLOBAL } = variables
-  const env = { ...childEnv, XDG_CONFIG_HOME, GIT_CONFIG_GLOBAL, GIT_ALLOW_PROTOCOL: '', GIT_NO_LAZY_FETCH: '1' }
-  const limits = { timeout: GIT_TIMEOUT_MS, maxBuffer: MAX_OUTPUT_BYTES }
-  const { status, stdout } = spawnSync('git', [...repository, ...command], { ...limits, env, cwd: folder })
-  if (status !== 0) return undefined
+  const stdout = ifGitSucceeds(() => openGit(environment, top, folder)(command))
+  if (stdout === undefined) return undefined
   const stateOf = (tag = ''): GitState => (tag === '?' ? 'untracked' : /[HM]/.test(tag) ? 'tracked' : 'ignored')
   // On a Mac, git and the disk may compose a name's accents differently.
   const entries = stdout

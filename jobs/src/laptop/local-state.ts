@@ -31,7 +31,7 @@ const Destination = Type.Object({
    * `stamps` and `versions` too.
    */
   interim: Type.Optional(Pairs),
-  /** See `Repository`. */
+  /** See `JobRepositories`. */
   unrestorable: Type.Optional(Texts),
 })
 

@@ -49,7 +49,7 @@ export interface PolicyInput {
   /** What the job was given, and the regular files among that. */
   readonly stamps: ReadonlyMap<string, string>
   readonly versions: ReadonlyMap<string, string>
-  /** The files with changes of hers that git cannot undo in the job. See `Repository`. */
+  /** The files with changes of hers that git cannot undo in the job. See `JobRepositories`. */
   readonly unrestorable?: readonly string[] | undefined
   /** Real paths that no result may change. */
   readonly readOnly: readonly string[]

@@ -9,6 +9,7 @@ import type { MountRequest } from '../cluster/requests.ts'
 import type { JobsDeps } from '../deps.ts'
 import { isRedirected, type OutsidePath } from '../laptop/consent.ts'
 import type { UploadGate } from '../laptop/gate.ts'
+import type { JobRepositories } from '../laptop/job-repositories.ts'
 import type { Library } from '../laptop/libraries.ts'
 import { projectOnCluster, readSynced } from '../laptop/local-state.ts'
 import type { ListOptions, ProjectFiles } from '../laptop/project-files.ts'
@@ -54,6 +55,7 @@ export interface JobInput {
   readonly buckets: readonly Bucket[]
   /** The real paths of --data, and the paths at which the job has that. No result is written there. */
   readonly readOnly: readonly string[]
+  readonly repositories?: JobRepositories
 }
 
 /** A larger folder is copied for each job only if the user has allowed writing to it. workspace.py has the same limit. */

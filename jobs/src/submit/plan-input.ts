@@ -8,6 +8,7 @@ import type { JobsDeps } from '../deps.ts'
 import { chooseProject, findFolderAbove, proposeFolderAbove } from '../laptop/choose-project.ts'
 import type { DecisionFlags } from '../laptop/consent.ts'
 import { openGate, type UploadGate } from '../laptop/gate.ts'
+import { prepareRepositories } from '../laptop/job-repositories.ts'
 import { type Lack, settle } from '../laptop/lacks.ts'
 import { findProjectRoot, findRepositoryTop, listCandidateRoots } from '../laptop/project-root.ts'
 import { type Repository, readRepository } from '../laptop/repository.ts'
@@ -103,7 +104,7 @@ async function planInProject(
   const start = followLinks(environment.workingFolder)
   const { listed, image } = await listWithImage(deps, gate, flags)
   const scan = scanCommand(request.argv, listed)
-  const repository = listed && readRepository(environment, gate, listed.files)
+  const repository = listed && readRepository(environment, root)
   const isNamed = flags.software === undefined ? undefined : gate.allowNamed(flags.software)
   const batchOptions = [
     ...(flags.sbatch ?? []),
@@ -142,14 +143,18 @@ async function planInProject(
   const input = await attach(deps, gate, host === LOCALHOST ? withAbsoluteLinks(listed) : listed, attachments)
 
   const rewritten = Array.from(software.rewrittenScripts, ([path, text]) => [path, Buffer.from(text)] as const)
-  const addedFiles = new Map([
-    ...(repository?.renderFiles((path) => software.rewrittenScripts.has(path)) ?? []),
-    ...rewritten,
-  ])
+  const repositories = prepareRepositories(environment, {
+    gate,
+    uploaded: input.files,
+    mounted: input.datasets.flatMap(({ mounts }) => mounts.map(({ name }) => name)),
+    isRewritten: (path) => software.rewrittenScripts.has(path),
+    hasHistory: flags.gitHistory === true,
+  })
+  const addedFiles = new Map([...repositories.files, ...rewritten])
   const argv = translateArguments(input, software.argv)
   return {
     gate,
-    input,
+    input: { ...input, repositories },
     software,
     scan: withOutsideScripts(scan, gate, input, request.argv),
     argv,

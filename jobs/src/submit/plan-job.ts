@@ -10,7 +10,6 @@ import { readDirectives, splitDirectives } from '../cluster/slurm.ts'
 import type { JobsDeps } from '../deps.ts'
 import type { DecisionFlags } from '../laptop/consent.ts'
 import { IGNORE_HINT, isLarge } from '../laptop/project-files.ts'
-import { warnAboutHistory } from '../laptop/repository.ts'
 import type { CommandScan } from '../laptop/scripts.ts'
 import { findUnnamedVariables, type JobVariables, readVariables, warnAboutAssignments } from '../laptop/variables.ts'
 import { type JobInput, pathInJob } from './data.ts'
@@ -120,7 +119,6 @@ export async function planJob(
     ...warnAboutDirectives(directives, sweep),
     ...warnAboutUnapplied(scan),
     ...warnAboutAssignments(argv),
-    ...warnAboutHistory(texts),
   ])
     terminal.warn(warning)
   if (host !== LOCALHOST)

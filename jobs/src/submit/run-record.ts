@@ -27,6 +27,7 @@ export const JobOptions = Type.Partial(
     sharedFolder: Type.Boolean(),
     resume: Type.Boolean(),
     samePath: Type.Boolean(),
+    gitHistory: Type.Boolean(),
     copySecret: Texts,
     sbatch: Texts,
     data: Texts,

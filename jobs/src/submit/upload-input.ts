@@ -8,7 +8,15 @@ import type { Connection } from '../cluster/connection-types.ts'
 import type { MountRequest, WorkspaceRequest } from '../cluster/requests.ts'
 import { upload } from '../cluster/transfer.ts'
 import type { JobsDeps } from '../deps.ts'
-import { type Destination, projectOnCluster, saveUpload, shortHash, withFolderLock } from '../laptop/local-state.ts'
+import { type ObjectSet, packObjects } from '../laptop/git-objects.ts'
+import {
+  type Destination,
+  projectOnCluster,
+  saveUpload,
+  shortHash,
+  statePath,
+  withFolderLock,
+} from '../laptop/local-state.ts'
 import type { ProjectFiles } from '../laptop/project-files.ts'
 import { hasSameHolder, identify, readProjectState, statsOf, updateProjectState } from '../laptop/project-state.ts'
 import type { Dataset, JobInput } from './data.ts'
@@ -19,7 +27,7 @@ export interface UploadOptions {
   readonly run: string
   /** The folder of all runs, as rsync names it. */
   readonly store: string
-  readonly plan: Pick<JobPlan, 'flags' | 'gate' | 'sweep' | 'repository'>
+  readonly plan: Pick<JobPlan, 'flags' | 'gate' | 'sweep'>
 }
 
 const MAX_NAMED = 6
@@ -32,15 +40,16 @@ export async function uploadInput(
   deps: JobsDeps,
   connection: Connection,
   input: JobInput,
-  { run, store, plan: { flags, gate, sweep, repository } }: UploadOptions,
+  { run, store, plan: { flags, gate, sweep } }: UploadOptions,
 ): Promise<Omit<WorkspaceRequest, 'addedFiles'>> {
-  const { folder, files, listedAt } = input
+  const { folder, files, listedAt, repositories } = input
   const id = projectOnCluster(deps, connection.host, folder)
   const cache = { id, target: projectTarget(id) }
   const mounts: MountRequest[] = []
   for (const dataset of input.datasets) mounts.push(...(await syncDataset(deps, connection, dataset, store, id)))
+  mounts.push(...(await syncHistory(deps, connection, folder, repositories?.objects ?? [], store)))
   await upload(deps, connection, { ...cache, folder, files, store })
-  const unrestorable = [...(repository?.unrestorable ?? [])]
+  const unrestorable = [...(repositories?.unrestorable ?? [])]
   await saveUpload(deps, run, {
     project: { name: '', folder, file: '', cache, ...describeGiven(files), unrestorable },
     identity: identify(folder) ?? '',
@@ -59,7 +68,8 @@ export async function uploadInput(
   const kept = state.kept.filter(({ host }) => host === connection.host).map(({ path }) => path)
   if (kept.length > 0)
     deps.terminal.note(printable(`The job also gets what is kept on the cluster: ${formatFirst(kept, MAX_NAMED)}.`))
-  return { mounts, kept }
+  const linkTimes = Object.fromEntries(files.links.keys().map((path) => [path, secondOf(files.stamps.get(path))]))
+  return { mounts, kept, linkTimes }
 }
 
 /** Says once that a cluster no longer has some of the folders that it kept. The caller must hold the project's lock. */
@@ -76,6 +86,10 @@ export async function reportMissing(
   await updateProjectState(deps, folder, ({ kept }) => ({
     kept: kept.filter((one) => one.host !== host || !missing.includes(one.path)),
   }))
+}
+
+function secondOf(stamp = ''): number {
+  return Number(BigInt(stamp.split(':')[1] ?? 0) / 10n ** 9n)
 }
 
 function describeGiven({ stamps, versions }: ProjectFiles): Pick<Destination, 'stamps' | 'versions'> {
@@ -126,4 +140,23 @@ function syncDataset(
     }
     return mounts.map((mount) => ({ ...mount, target, version }))
   })
+}
+
+/** Uploads git's objects like a dataset. They are packed only if the cluster lacks this version of them. */
+async function syncHistory(
+  deps: JobsDeps,
+  connection: Connection,
+  root: string,
+  sets: readonly ObjectSet[],
+  store: string,
+): Promise<readonly MountRequest[]> {
+  if (sets.length === 0) return []
+  const id = projectOnCluster(deps, connection.host, `${root}\0git\0`)
+  const [target, version] = [`.data/${id}`, `v-${shortHash(sets.map((set) => set.version))}`]
+  if (!(await request(deps, connection, 'find_data', { target, version }))) {
+    const packed = packObjects(sets, statePath(deps, `${id}.git`))
+    await upload(deps, connection, { ...packed, id, store, target, dataName: "git's history", isQuiet: true })
+    await request(deps, connection, 'freeze_data', { target, version })
+  }
+  return sets.map(({ name }, at) => ({ name, inner: String(at), kind: 'partial-copy', target, version }))
 }

@@ -76,6 +76,7 @@ export function addSubmitOptions(command: Command, defaultTime: string): Command
       )
       .option('--same-path', "Run at this computer's path of the project, as MLflow and CMake need (remembered)")
       .option('--no-same-path', 'Stop doing so')
+      .option('--git-history', "Also send git's other branches, and the earlier versions of your files")
       .option('--no-copy', 'Run in your home folder on the cluster, and copy nothing')
       .optionsGroup('On a machine without a batch system:')
       .option('--allow-direct', 'Let jobs run directly on this host, without confirmation (remembered)')

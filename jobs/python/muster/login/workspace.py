@@ -37,7 +37,12 @@ MIN_SHARED_BYTES = 1_000_000
 
 
 def create_workspace(
-    site: Site, run: Run, mounts: List[Json], added_files: Dict[str, str], kept: List[str]
+    site: Site,
+    run: Run,
+    mounts: List[Json],
+    added_files: Dict[str, str],
+    kept: List[str],
+    link_times: Optional[Dict[str, int]] = None,
 ) -> Tuple[Optional[str], List[str]]:
     """Copies the upload, the kept folders and the data.
 
@@ -48,6 +53,10 @@ def create_workspace(
         files = run.files
         files.mkdir(parents=True)
         _copy_upload(run)
+        for name, seconds in (link_times or {}).items():
+            # Some file systems keep no times for links.
+            with suppress(OSError):
+                os.utime(files / name, (seconds, seconds), follow_symlinks=False)
         missing = restore_kept(run, kept, list(added_files))
     for mount in mounts:
         _mount(run, mount)

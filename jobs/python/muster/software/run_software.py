@@ -33,11 +33,6 @@ from muster.software.resolution import Resolution
 from muster.software.tools import Tools
 
 MAX_CHANGES = 8
-# Scripts often ask for the commit. That needs no stand-in, which takes much longer to start than git.
-GIT_SHORTCUT = """[[ $1 != rev-parse ]] || while read -r -u 9 git; do
-  [[ $git == */software/first/git ]] || exec "$git" "$@" 9<&-
-done 9<<<"$(type -ap git)"
-"""
 
 
 def prepare_run(tools: Tools, prefix: Optional[Path], root: Path, env: Variables) -> None:
@@ -91,16 +86,13 @@ def _report_differences(tools: Tools, resolution: Resolution) -> None:
 def _write_stand_ins(tools: Tools) -> None:
     run, plan = tools.run, tools.plan
     commands = {
-        "first": plan.commands
-        + (["sbatch"] if shutil.which("sbatch") else [])
-        + (["git"] if plan.has_repository else []),
-        "last": ["micromamba", "uv", "pixi"],
+        "first": plan.commands + (["sbatch"] if shutil.which("sbatch") else []),
+        "last": ["micromamba", "uv", "pixi"] + (["git"] if plan.has_repository else []),
     }
     for position, names in commands.items():
         for name in names:
             start = " ".join(shlex.quote(part) for part in [*run.command_for("stand-in"), position, name])
-            shortcut = GIT_SHORTCUT if name == "git" else ""
-            write_file(run.software / position / name, f'#!/bin/bash\n{shortcut}exec {start} "$@"\n', 0o700)
+            write_file(run.software / position / name, f'#!/bin/bash\nexec {start} "$@"\n', 0o700)
     if "conda" in plan.commands:
         # For the older `source activate NAME`.
         write_file(run.software / "first/activate", 'conda activate "$@"\n', 0o700)

@@ -18,7 +18,6 @@ from muster.programs import replace_process, say
 from muster.run import Run
 from muster.software.plan import Plan, read_plan
 from muster.worker.children import submit_child
-from muster.worker.git import run_git
 from muster.worker.setup import open_tools
 
 CONDAS = ("conda", "mamba", "micromamba")
@@ -30,8 +29,6 @@ def run_stand_in(run: Run, position: str, name: str, *rest: str) -> int:
     arguments, plan = list(rest), read_plan(run)
     if position == "last":
         return replace_process([_install(run, name), *arguments], os.environ)
-    if name == "git":
-        return run_git(run, _find_real(name) or _install(run, name), arguments)
     action = " ".join([name, *arguments[:1]])
     if re.fullmatch(REDUNDANT, action):
         if arguments[0] == "activate" and len(arguments) > 1:
