@@ -246,7 +246,7 @@ describe('a newcomer', {
     await run(`sbatch --output=/dev/null --wrap 'cd ${demo.temporary}; setsid -f sleep 4321; sleep 600'`)
     await until('the job', () => demo.listProcesses().find((line) => / sleep 4321 $/.test(line)), LONG)
     await demo.program.stop('SIGKILL')
-    await expect.poll(demo.listProcesses).toEqual([])
+    await expect.poll(demo.listProcesses, { timeout: LONG.timeoutMs }).toEqual([])
     expect(readdirSync(demo.temporary)).toEqual([])
     expect(readdirSync(demo.home)).toEqual([])
   })

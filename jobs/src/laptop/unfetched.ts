@@ -64,11 +64,15 @@ export async function removeUnfetched(deps: Deps, run: string): Promise<void> {
 /** Lists the records of all clusters, oldest first. */
 export async function listUnfetched(deps: Deps): Promise<readonly Unfetched[]> {
   const records: Unfetched[] = []
-  for (const path of pathsIn(statePath(deps, 'unfetched')).toSorted()) {
+  for (const path of pathsIn(statePath(deps, 'unfetched'))) {
     const record = path.endsWith('.json') ? await readStoredFile(path, FORMAT) : undefined
     if (record !== undefined) records.push(record)
   }
-  return records
+  // A run's name starts with the second of its submission, and ends with a random number.
+  const secondOf = ({ run }: Unfetched) => run.replace(/-[^-]*$/, '')
+  return records.toSorted(
+    (left, right) => secondOf(left).localeCompare(secondOf(right)) || Number(left.job) - Number(right.job),
+  )
 }
 
 /** Records that a run's results are gone from the cluster. @param which - the paths, if only some are */

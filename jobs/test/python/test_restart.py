@@ -2,7 +2,6 @@
 
 import os
 
-import pytest
 from trees import write_tree
 from worker import AWAIT_SIGNAL, add_job, start, wait
 
