@@ -134,7 +134,7 @@ describe.each(TESTED_RELEASES)(
     })
 
     test('two halves share a card, and a worker that registered without shards gets them', async () => {
-      const isIdle = `[ "$(sinfo --noheader --nodes=${SETUP.name} --format=%T)" = idle ]`
+      const isIdle = `[ "$(sinfo --noheader --Node --nodes=${SETUP.name} --format=%T)" = idle ]`
       await untilTrue(head, isIdle)
       await worker.must('systemctl stop slurmd')
       await head.must(`scontrol delete NodeName=${SETUP.name}`)
