@@ -15,6 +15,7 @@ MODES = {
     "join": ("worker.job", "set_up_only"),
     "session": ("worker.job", "run_session"),
     "child": ("worker.children", "run_child"),
+    "step": ("worker.children", "start_step"),
     "stand-in": ("worker.stand_ins", "run_stand_in"),
     "activate": ("worker.shells", "print_activation"),
     "attach": ("login.control", "attach"),

@@ -25,29 +25,17 @@ async function setUp() {
   }
 }
 
-describe('--same-path', { tags: PLAIN_MACHINE_NEEDS }, () => {
-  test("is suggested when a job fails at the laptop's path, and is then remembered", async () => {
-    const { start, folder, read } = await setUp()
+describe("the laptop's path", { tags: PLAIN_MACHINE_NEEDS }, () => {
+  test('is the default, so what a first job records is valid on the laptop', async () => {
+    const { start, folder, read, run } = await setUp()
+    const script = 'python3 track.py; ln -sfn "$PWD/runs" latest; pwd -P; id -un'
+    expect(await outputOf(start(script))).toBe(`${folder}\nemmy\n`)
     await outputOf(startProgram('python3', ['track.py'], { cwd: folder }))
-    expect((await start('python3 track.py').ended).stderr).toMatch(/Permission denied.*next: .*--same-path/s)
-
-    const { code, stderr } = await start('python3 track.py', '--same-path').ended
-    expect({ code, count: read('runs/count.txt') }, stderr).toEqual({ code: 0, count: 'xx' })
-    const inHome = `~/${basename(folder)}/runs/count.txt`
-    expect(await outputOf(start(`printf y >>${inHome}; pwd -P; echo $PWD; id -un`))).toBe(
-      `${folder}\n${folder}\nemmy\n`,
-    )
-    expect(read('runs/count.txt')).toBe('xxy')
-
-    expect((await start('srun true').ended).stderr).toMatch(/used last time.*--no-same-path/s)
-    await outputOf(start('true', '--no-same-path'))
-    expect(await outputOf(start('pwd'))).toContain('muster-runs')
-  })
-
-  test("is suggested when a result has the job's path, unless that is a log", async () => {
-    const { start } = await setUp()
-    expect((await start('pwd >train.log; echo 1 >result').ended).stderr).not.toContain('--same-path')
-    expect((await start('python3 track.py').ended).stderr).toMatch(/meta.yaml has the job's path.*--same-path/)
+    const { stderr } = await start(`printf y >>~/${basename(folder)}/runs/count.txt; mkdir ~/out; echo 1 >~/out/fit`)
+      .ended
+    expect(read('latest/count.txt'), stderr).toBe('xxy')
+    expect(stderr).toContain('stay on gpubox: ~/out/fit\n')
+    expect(await run('ls; cat out/fit')).toBe('muster-runs\nout\n1\n')
   })
 
   test('gives each task of a sweep its own folder at that path, with the inputs beside it', async () => {
@@ -55,18 +43,27 @@ describe('--same-path', { tags: PLAIN_MACHINE_NEEDS }, () => {
     mkdirSync(join(home, 'data'))
     writeFileSync(join(home, 'data/in'), 'input\n')
     const script = `[ ! -e mine ]; touch mine; (cat ../data/in; pwd -P) >"${folder}/out-{}"`
-    await outputOf(start(script, '--same-path', '--array', '1-3', '--allow', '../data'))
+    await outputOf(start(script, '--array', '1-3', '--allow', '../data'))
     expect(read('out-3')).toBe(`input\n${folder}\n`)
   })
 
-  test('fails before the command runs where user namespaces are forbidden', async () => {
-    const { start, bin, homeOf, run } = await setUp()
+  test('where user namespaces are forbidden, stops only a job that needs it', async () => {
+    const { start, folder, bin, homeOf, run } = await setUp()
     // The limit applies to all that starts in this namespace.
-    const forbid = `echo 0 >/proc/sys/user/max_user_namespaces; exec /usr/bin/python3 "$@"`
-    writeFileSync(join(bin, 'python'), `#!/bin/sh\nexec unshare -c --keep-caps sh -c '${forbid}' sh "$@"`, {
-      mode: 0o755,
-    })
-    writeFileSync(join(homeOf('emmy'), '.profile'), `export MUSTER_PYTHON=${bin}/python`)
+    const forbid = `for kind in user mnt; do echo 0 >/proc/sys/user/max_\${kind}_namespaces; done; exec /usr/bin/python3 "$@"`
+    const ifInside = 'grep -qx 0 /proc/sys/user/max_user_namespaces && exec /usr/bin/python3 "$@"'
+    writeFileSync(
+      join(bin, 'python'),
+      `#!/bin/sh\n${ifInside}\nexec unshare -c --keep-caps sh -c '${forbid}' sh "$@"`,
+      {
+        mode: 0o755,
+      },
+    )
+    for (const name of ['.profile', '.bashrc'])
+      writeFileSync(join(homeOf('emmy'), name), `export MUSTER_PYTHON=${bin}/python`)
+    expect(await outputOf(start('pwd'))).toContain('muster-runs')
+    writeFileSync(join(folder, 'study.json'), `"${folder}/data"`)
+    expect((await start('touch ~/ran').ended).stderr).toMatch(/study.json contains this path.*--no-same-path/s)
     const { code, stderr } = await start('touch ~/ran', '--same-path').ended
     expect(stderr).toMatch(/does not let users mount.*--no-same-path/s)
     expect(code).toBe(125)

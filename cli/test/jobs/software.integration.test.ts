@@ -37,7 +37,7 @@ describe('software that is there already', { tags: ['rsync', 'python3', 'slow'] 
     write({ 'local/.venv/bin/study': `#!${root}/local/.venv/bin/python\nimport study` }, 0o755)
     const script =
       'study; .venv/bin/python -I -m study; uv run --frozen -m study; . .venv/bin/activate; python -m study'
-    const first = await start('--', 'sh', '-ec', script)
+    const first = await start('--no-same-path', '--', 'sh', '-ec', script)
     expect(first.stdout, first.stderr).toMatch(/^(fit\n.*\/muster-runs\/.*\/study\.py\n){4}$/)
     expect([read('local/.venv/bin/activate'), existsSync(join(root, 'local/src/__pycache__'))]).toEqual([
       activation,

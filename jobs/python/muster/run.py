@@ -22,7 +22,10 @@ class Settings(NamedTuple):
     project_path: str = ""
     subfolder: str = ""
     laptop_path: str = ""
-    path_in_home: str = ""
+    is_path_optional: bool = False
+    laptop_home: str = ""
+    outside_paths: Dict[str, str] = {}
+    names_stray_files: bool = False
     buckets: List[Dict[str, str]] = []
     install_on: str = "worker"
     input: str = "none"
@@ -76,6 +79,10 @@ class Run:
     def has_task_folders(self) -> bool:
         """Whether its tasks each work in a view of the tree, and never write to the tree's own files."""
         return self.is_sweep and not self.settings.shares_folder
+
+    @property
+    def is_at_laptop_path(self) -> bool:
+        return bool(self.settings.laptop_path) and not self.has("other-path")
 
     @property
     def tree(self) -> Path:

@@ -33,7 +33,7 @@ export interface WorkspaceRequest {
 
 /** The parameters of each method. */
 export interface Requests {
-  prepare: { project: string; runsFolder?: string | undefined; programs?: Strings; libraries?: Strings }
+  prepare: { runsFolder?: string | undefined; programs?: Strings; libraries?: Strings; needsMounts?: boolean }
   warm_up: { name: string; options: Strings }
   end_warm_up: { name: string }
   compare_upload: {
@@ -113,7 +113,8 @@ export const RESULTS = {
       isDefaultStore: Type.Boolean(),
       storeProblem: orNull(Text),
       rsyncPath: PlainPath,
-      unfetched: Type.Array(JobId),
+      /** It is tried only with `needsMounts`. */
+      forbidsMounts: Type.Boolean(),
       notices: Texts,
       missingPrograms: Texts,
       missingLibraries: Texts,
@@ -147,7 +148,6 @@ export const RESULTS = {
     failed: Type.Array(Type.Object({ index: Count, name: Text, state: Text, code: orNull(Count) })),
     failedChildren: Type.Array(Type.Object({ job: Text, state: Text })),
     log: Type.Object({ text: Text, task: Text }),
-    recordedPath: orNull(Text),
     isManaged: Type.Boolean(),
     workers: Type.Array(Texts),
   }),
@@ -168,6 +168,8 @@ export const RESULTS = {
       deletedByTasks: Texts,
       unfinished: Texts,
       renamed: Texts,
+      /** The files outside the project that have changed on the site while the job ran. */
+      strayFiles: Texts,
       /** No result is later, not even one that stays on the cluster. In epoch seconds. */
       latestTime: Type.Number(),
     }),

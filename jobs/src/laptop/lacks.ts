@@ -12,6 +12,8 @@ export interface Lack {
   readonly yes: string | undefined
   /** The options that answer no. Undefined if the job cannot start without it. */
   readonly no: string | undefined
+  /** What a yes does instead of sending it, such as "run at another path". */
+  readonly waiver?: string
   /** A further sentence for the next step, such as another way to send it. */
   readonly advice?: string | undefined
   /** Acts on her answer and remembers it, so that planning the job again does not repeat the question. */
@@ -40,9 +42,10 @@ export async function settle(deps: ComputerDeps, host: string, open: readonly La
   const advice = [...new Set(lacks.flatMap((one) => one.advice ?? []))]
   if (!terminal.isInteractive) throw explainStop(lacks, advice)
 
-  const heading = `The job would lack ${lacks.length === 1 ? 'this' : 'these'}. The administrators of ${host} can read what you send.`
+  const exposure = lacks.every(({ waiver }) => waiver) ? '' : ` The administrators of ${host} can read what you send.`
+  const heading = `The job would lack ${lacks.length === 1 ? 'this' : 'these'}.${exposure}`
   terminal.report([heading, ...formatRows(lacks), ...advice].map(printable).join('\n'), {})
-  const chosen = await promptForNumbers(deps, lacks.length)
+  const chosen = await promptForNumbers(deps, lacks)
   const isRefused = ({ no }: Lack, at: number) => no === undefined && !chosen.has(at + 1)
   for (const [at, one] of lacks.entries()) if (!isRefused(one, at)) await one.decide(chosen.has(at + 1))
   const refused = lacks.filter(isRefused)
@@ -58,11 +61,13 @@ export async function settle(deps: ComputerDeps, host: string, open: readonly La
 
 function explainStop(lacks: readonly Lack[], advice: readonly string[]): CliError {
   const items = lacks.map(({ name, reason }) => `${name} (${reason})`)
-  const [yes, no] = [lacks.flatMap((one) => one.yes ?? []), lacks.flatMap((one) => one.no ?? [])]
-  const what = lacks.length === 1 ? 'it' : 'them'
+  const sent = lacks.filter(({ waiver }) => waiver === undefined)
+  const [yes, no] = [sent.flatMap((one) => one.yes ?? []), sent.flatMap((one) => one.no ?? [])]
+  const what = sent.length === 1 ? 'it' : 'them'
   const hints = [
     ...(yes.length > 0 ? [`To send ${what}, add "${yes.join(' ')}".`] : []),
     ...(no.length > 0 ? [`To go without, add "${no.join(' ')}".`] : []),
+    ...lacks.flatMap((one) => (one.waiver === undefined ? [] : `To ${one.waiver}, add "${one.yes}".`)),
     'Each answer is remembered.',
     ...advice,
   ]
@@ -74,14 +79,19 @@ function explainStop(lacks: readonly Lack[], advice: readonly string[]): CliErro
 function formatRows(lacks: readonly Lack[]): readonly string[] {
   const width = Math.max(0, ...lacks.map(({ name }) => name.length).filter((length) => length <= MAX_NAME_COLUMNS))
   const digits = String(lacks.length).length
-  return lacks.map(({ name, reason, no }, at) => {
+  return lacks.map(({ name, reason, no, waiver }, at) => {
     const number = lacks.length === 1 ? '' : `${String(at + 1).padStart(digits)}  `
-    return `  ${number}${name.padEnd(width)}  ${reason}${no === undefined ? '; the job needs it' : ''}`
+    const effect = waiver === undefined ? 'the job needs it' : `yes means: ${waiver}`
+    return `  ${number}${name.padEnd(width)}  ${reason}${no === undefined ? `; ${effect}` : ''}`
   })
 }
 
-async function promptForNumbers({ terminal, signal }: ComputerDeps, count: number): Promise<ReadonlySet<number>> {
-  const prompt = count === 1 ? 'Send it? [y/N] ' : 'Send all? To send some, type their numbers, as in "1 2". [y/N] '
+async function promptForNumbers({ terminal, signal }: ComputerDeps, lacks: readonly Lack[]) {
+  const count = lacks.length
+  const [one, all] = lacks.some(({ waiver }) => waiver)
+    ? ['Run without it?', 'Yes to all? For some']
+    : ['Send it?', 'Send all? To send some']
+  const prompt = count === 1 ? `${one} [y/N] ` : `${all}, type their numbers, as in "1 2". [y/N] `
   for (;;) {
     const chosen = parseChoice(await terminal.prompt(prompt, signal), count)
     if (chosen !== undefined) return chosen

@@ -150,12 +150,13 @@ export async function savePlainMachine(deps: Deps, host: string): Promise<void> 
   await replaceFile(statePath(deps, `${host}.direct`), 'true')
 }
 
-/** Whether a project's jobs use --same-path on a cluster. @param id - see {@link projectOnCluster} */
-export async function usesSamePath(deps: Deps, id: string): Promise<boolean> {
-  return (await readIfPresent(statePath(deps, `${id}.same-path`))) === 'true'
+/** Whether a project's jobs run at its path on a cluster, if the user has chosen. @param id - see {@link projectOnCluster} */
+export async function readSamePath(deps: Deps, id: string): Promise<boolean | undefined> {
+  const text = await readIfPresent(statePath(deps, `${id}.same-path`))
+  return text === '' ? undefined : text === 'true'
 }
 
-/** Records the choice for {@link usesSamePath}. */
+/** Records the choice for {@link readSamePath}. */
 export async function saveSamePath(deps: Deps, id: string, isUsed: boolean): Promise<void> {
   await replaceFile(statePath(deps, `${id}.same-path`), String(isUsed))
 }

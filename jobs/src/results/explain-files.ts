@@ -1,27 +1,20 @@
-import { globSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { followLinks, pathsIn, readFirstBytes } from '@muster/runtime/workstation/inspect-file.ts'
 import { statsOf } from '../laptop/project-state.ts'
 import type { RunRecord } from '../submit/run-record.ts'
-import { namesLaptopPath } from '../submit/same-path.ts'
 
 /** Returns the next step if a job failed because its files differ from the laptop's. @param output - its end; untrusted */
 export function explainFileFailure(
-  { folder, root = folder, command, options }: Pick<RunRecord, 'folder' | 'root' | 'command' | 'options'>,
+  { folder, command, options }: Pick<RunRecord, 'folder' | 'command' | 'options'>,
   output: string,
 ): string | undefined {
   const program = command.find((arg) => arg.startsWith('./') || arg.endsWith('.sh'))
   const isMissing = /No such file|not found|does not exist/i.test(output)
-  const library = /(?<=while loading shared libraries: )[\w.+-]+/.exec(output)?.[0]
-  if (library !== undefined && options.samePath !== true && globSync(`**/${library}`, { cwd: root }).length > 0)
-    return `A program looks for ${library} at this computer's path of the project. To run it at that path, add --same-path.`
-  if (library !== undefined || /Exec format error|cannot execute binary file|version `GLIBC/.test(output))
+  if (/while loading shared libraries|Exec format error|cannot execute binary file|version `GLIBC/.test(output))
     return 'A program was built for another system. Build it in a job, as with "muster run -- make -B". If the worker lacks a compiler or a library, list that in an environment.yml.'
   if (program !== undefined && isMissing && /^#!.*\r\n/.test(readFirstBytes(join(folder, program)).toString('latin1')))
     return printable(`${program} has the line endings of Windows. Convert it with dos2unix.`)
-  if (options.samePath !== true && namesLaptopPath(root, output))
-    return "The job has used this computer's path of the project. To run it at that path, add --same-path."
   if (isMissing && /(^|[\s'"‘])\.\.\//.test(output))
     return 'Only the project is copied. Include the folder above it with --project .., or add an input with --data ../PATH'
   if (output.includes('Invalid cross-device link'))

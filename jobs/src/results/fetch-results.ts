@@ -247,7 +247,7 @@ interface Target {
 
 /** Reports a delivery, and records its problems before the cluster's copy goes. */
 async function conclude(
-  { deps, run, hasEnded, heading }: Fetch,
+  { deps, connection, run, hasEnded, heading }: Fetch,
   collected: Collected,
   delivered: readonly Delivered[],
   { folder, isOwn, isFirst }: Target & { readonly isFirst: boolean },
@@ -256,6 +256,12 @@ async function conclude(
   const [backup, trash] = [join(backupsOf(deps, folder), run.name), deletedFolderOf(deps, run.name)]
   reportResults(deps, { ...results, folder, backup, trash }, heading)
   if (isFirst) reportDifferences(deps, collected)
+  if (isFirst && collected.strayFiles.length > 0) {
+    const paths = formatPaths(collected.strayFiles)
+    deps.terminal.warn(
+      `Files written outside the project while job ${run.job} ran stay on ${connection.host}: ${paths}`,
+    )
+  }
   const [project] = delivered
   if (isFirst && project !== undefined) {
     const { entries, latestTime } = collected

@@ -68,10 +68,6 @@ export async function finishJob(
   if (usage !== undefined && end?.exitCode !== 0) terminal.note(usage)
   const { results, error } = await bringResults(deps, connection, run, status, options)
   if (options.fetch === true && results.fetched.length === 0) terminal.note(`Job ${job} has no new files.`)
-  if (summary?.recordedPath && record?.options.container === undefined) {
-    const name = printable(summary.recordedPath.slice(0, 200))
-    terminal.note(`${name} has the job's path on ${host} in it. To run jobs at this computer's path, add --same-path.`)
-  }
   if (summary?.hasUnusedGpu) {
     terminal.warn(
       `Job ${job} requested a GPU, but was never seen to use it. Check that your code selects the GPU, or request none.`,

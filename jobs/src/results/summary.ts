@@ -39,8 +39,6 @@ export interface Summary {
   readonly failedChildren: readonly Readonly<Record<'job' | 'state', string>>[]
   /** The end of the output: the job's, or that of the first failed `task`. */
   readonly log: { readonly text: string; readonly task: string }
-  /** A result that has the job's own path in it, also after a success. */
-  readonly recordedPath: string | null
   readonly isManaged: boolean
   readonly workers: readonly WorkerSize[]
 }

@@ -3,8 +3,13 @@ import { basename, dirname, isAbsolute, join, relative, resolve } from 'node:pat
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { followLinks, pathBelow, pathsIn, withParents } from '@muster/runtime/workstation/inspect-file.ts'
+import { LOCALHOST } from '../cluster/local-connection.ts'
+import type { JobsDeps } from '../deps.ts'
+import type { OutsidePath } from '../laptop/consent.ts'
+import type { UploadGate } from '../laptop/gate.ts'
 import { IGNORE_FILE, isEnvironment, readIgnoreFile, readIgnoreRules } from '../laptop/project-files.ts'
-import { listImports, type Script, withoutComments } from '../laptop/scripts.ts'
+import { type CommandScan, listImports, type Script, withoutComments } from '../laptop/scripts.ts'
+import { patternsOf, searchFiles } from '../laptop/search-files.ts'
 import { type Attachment, type JobInput, pathInJob } from './data.ts'
 
 /** Folders that a worker has its own version of, or that are mounted on both sides. /dev/shm has users' files. */
@@ -13,6 +18,11 @@ const OUTPUT_OPTION = /^(-o|--?(out|save|log|dest|result)[\w-]*)(=|$)/
 const ASSIGNMENT = /^(?:-*[\w.+-]+=)?/
 /** A string, or a part of one between slashes. */
 const QUOTED_NAME = /(?<=["'/])[^"'/\n]{1,255}(?=["'/])/g
+const HOME = /^(~|\$HOME|\$\{HOME\})/
+const ABSOLUTE_PATH =
+  /(?<=["'])(?:~|\$HOME|\$\{HOME\})?\/[^\n"'\0]{2,500}(?=["'])|(?<=[\s"'=(<:])(?:~|\$HOME|\$\{HOME\})?\/[^\s"'`;,|&<>):\0]{2,500}/g
+/** The part of a pattern or a template from the name with its first gap on. */
+const FROM_GAP = /[^/]*[*?[{$%].*/
 
 /** What a script needs to compute a path above its own folder. */
 const GOES_UP = /(?<!\.)\.\.(?![.\w])|\bparents?\b|\bpardir\b|dirname|show-toplevel|\bhere\(/
@@ -38,17 +48,7 @@ export function findOutsidePaths(
     .map((name): Attachment => ({ name, real: followLinks(join(root, name)), reason: `${name} links to it` }))
     .filter(({ real }) => isLocalTarget(real))
 
-  function attach(path: string, reason: string): readonly Attachment[] {
-    if (path.includes('\0') || !existsSync(path) || pathBelow(root, path) !== undefined) return []
-    const real = followLinks(path)
-    // Such as the ".." or the "/tmp" that is no input.
-    const isGeneral = [root, home].some((inner) => pathBelow(real, inner) !== undefined) || statSync(real).mode & 0o1000
-    const isIgnored = isListedAbove(root, path)
-    if (isGeneral || isIgnored || isInEnvironment(path) || !isLocalTarget(real) || dirname(real) === '/') return []
-    return pathBelow(root, real) === undefined && pathInJob(input, path) === undefined
-      ? [{ name: relative(root, path), real, reason }]
-      : []
-  }
+  const attach = (path: string, reason: string) => toAttachment(input, home, path, reason)
   const named = argv.flatMap((arg) => [arg.replace(ASSIGNMENT, ''), ...findRelativePaths(arg)])
   const inScripts = scripts.flatMap(({ path, text }) =>
     findRelativePaths(withoutComments(text)).flatMap((found) => {
@@ -57,6 +57,76 @@ export function findOutsidePaths(
     }),
   )
   return [...linked, ...named.flatMap((text) => attach(resolve(start, text), 'the command names it')), ...inScripts]
+}
+
+/** Empty unless the path is something outside the project that the job would lack. */
+function toAttachment(input: JobInput, home: string, path: string, reason: string): readonly Attachment[] {
+  const root = input.folder
+  if (path.includes('\0') || !existsSync(path) || pathBelow(root, path) !== undefined) return []
+  const real = followLinks(path)
+  // Such as the ".." or the "/tmp" that is no input.
+  const isGeneral = [root, home].some((inner) => pathBelow(real, inner) !== undefined) || statSync(real).mode & 0o1000
+  const isIgnored = isListedAbove(root, path)
+  if (isGeneral || isIgnored || isInEnvironment(path) || !isLocalTarget(real) || dirname(real) === '/') return []
+  return pathBelow(root, real) === undefined && pathInJob(input, path) === undefined
+    ? [{ name: relative(root, path), real, reason }]
+    : []
+}
+
+/** What may lead a job to a path by its absolute name. */
+export interface AbsoluteUses {
+  readonly scan: CommandScan
+  /** The values of --allow. */
+  readonly allow?: readonly string[] | undefined
+  /** What it gets already. */
+  readonly known: readonly OutsidePath[]
+}
+
+/**
+ * Lists the paths in her home that a job's scripts name, and the allowed ones that it is seen to use. An allowed folder
+ * is not sent whole if the job needs only a part of it.
+ */
+export async function findAbsolutePaths(
+  deps: JobsDeps,
+  { host, consent }: UploadGate,
+  input: JobInput,
+  { scan, allow = [], known }: AbsoluteUses,
+): Promise<readonly Attachment[]> {
+  // There, an absolute path leads to the original.
+  if (host === LOCALHOST) return []
+  const home = followLinks(deps.environment.home)
+  const named = [{ path: 'the command', text: scan.commands[0] ?? '' }, ...scan.sources].flatMap(({ path, text }) =>
+    [...new Set(withoutComments(text).match(ABSOLUTE_PATH))]
+      .map((found) => resolve(found.replace(HOME, () => home).replace(FROM_GAP, '')))
+      .filter((found) => /^[^.]/.test(pathBelow(home, found) ?? '') || consent.decisionFor(found))
+      .flatMap((found) => toAttachment(input, home, found, `${path} names it`))
+      .filter(({ real }) => !known.some((one) => pathBelow(one.real, real) !== undefined)),
+  )
+  const used = [...[...known, ...named].map(({ real }) => real), ...input.readOnly]
+  const allowed = consent
+    .list()
+    .filter((real) => !used.some((one) => (pathBelow(real, one) ?? pathBelow(one, real)) !== undefined))
+    .flatMap((real) => toAttachment(input, home, real, 'you have allowed it'))
+    .map((one) => ({ one, patterns: Object.values(patternsOf(one.real, home)) }))
+  if (allowed.length === 0) return named
+  const found = await searchFiles(
+    deps,
+    input,
+    allowed.flatMap(({ patterns }) => patterns),
+  )
+  const typed = allow.map((text) => followLinks(resolve(input.folder, input.subfolder, text)))
+  const needed = allowed.filter(
+    ({ one: { real }, patterns }) =>
+      typed.includes(real) || patterns.some((pattern) => found.has(pattern)) || isBuiltFromHome(scan.sources, real),
+  )
+  return [...named, ...needed.map(({ one }) => one)]
+}
+
+/** Whether a script seems to compute a path from the home's, as in `Path.home() / "lab" / "tools"`. */
+export function isBuiltFromHome(scripts: readonly Script[], path: string): boolean {
+  const isUsing = (line: string) =>
+    /home\(\)|HOME|expanduser/.test(line) && line.match(QUOTED_NAME)?.includes(basename(path))
+  return scripts.some(({ text }) => text.split('\n').some(isUsing))
 }
 
 /**
@@ -102,7 +172,7 @@ function isListedAbove(root: string, path: string): boolean {
 /** Finds paths that start with `../`. Of a pattern or a template, only the folders before its first gap count. */
 function findRelativePaths(text: string): readonly string[] {
   const paths = text.match(/(?<=^|[\s"'=(<])(?:\.\/)?\.\.\/[^\s"'`;,|&<>)]{1,500}/g) ?? []
-  return [...new Set(paths)].slice(0, 1000).map((path) => path.replace(/[^/]*[*?[{$%].*/, ''))
+  return [...new Set(paths)].slice(0, 1000).map((path) => path.replace(FROM_GAP, ''))
 }
 
 /** Replaces each argument that names a path of this computer by the path under which the job finds it. */
@@ -136,26 +206,4 @@ export function requireNamedInputs(input: JobInput, argv: readonly string[]): vo
         : `Add it with --data, or remove it from ${IGNORE_FILE}. If the job writes it, move the old one away.`,
     })
   }
-}
-
-/** Warns about scripts that contain absolute paths of this computer. They may well have others for the cluster. */
-export function warnAboutAbsolutePaths(
-  root: string,
-  scripts: readonly Script[],
-  home: string,
-  isAtSamePath = false,
-): readonly string[] {
-  const expand = (path: string) => path.replace(/^(~|\$HOME)/, () => home)
-  const isInProject = (path: string) => pathBelow(root, expand(path)) !== undefined
-  return scripts.flatMap(({ path, text }) => {
-    const paths = withoutComments(text).match(/(?<=[\s"'=(])(?:~|\$HOME)?\/[^\s"'`;,)*{$\0]{2,500}/g) ?? []
-    const local = paths.find((found) => {
-      const full = expand(found)
-      const isOwn = isInProject(found) ? !isAtSamePath : /^[^.]/.test(pathBelow(home, full) ?? '')
-      return isOwn && existsSync(full) && !isInEnvironment(full)
-    })
-    if (local === undefined) return []
-    const remedy = `Use a relative path${isInProject(local) ? ', or add --same-path' : ''}.`
-    return printable(`${path} names ${local}, which the job does not have. ${remedy}`)
-  })
 }

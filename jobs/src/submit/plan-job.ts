@@ -5,7 +5,7 @@ import { formatCount } from '@muster/protocol/format/count.ts'
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
 import { followLinks } from '@muster/runtime/workstation/inspect-file.ts'
 import type { Directives } from '../cluster/batch-system.ts'
-import { LOCALHOST } from '../cluster/local-connection.ts'
+import type { Connection } from '../cluster/connection-types.ts'
 import { readDirectives, splitDirectives } from '../cluster/slurm.ts'
 import type { JobsDeps } from '../deps.ts'
 import type { DecisionFlags } from '../laptop/consent.ts'
@@ -13,10 +13,11 @@ import { IGNORE_HINT, isLarge } from '../laptop/project-files.ts'
 import type { CommandScan } from '../laptop/scripts.ts'
 import { findUnnamedVariables, type JobVariables, readVariables, warnAboutAssignments } from '../laptop/variables.ts'
 import { type JobInput, pathInJob } from './data.ts'
-import { isLocalTarget, requireNamedInputs, warnAboutAbsolutePaths } from './outside-paths.ts'
+import { isLocalTarget, requireNamedInputs } from './outside-paths.ts'
 import { type InputPlan, type InputRequest, planInput } from './plan-input.ts'
+import { requestSite, type SiteReport } from './request-site.ts'
 import type { JobOptions } from './run-record.ts'
-import { planSamePath, type SamePath } from './same-path.ts'
+import { type PathPlan, planPath } from './same-path.ts'
 import { planSweep, type Sweep, type SweepFlags } from './sweep.ts'
 
 /** The options that `run` and `notebook` share. */
@@ -37,7 +38,7 @@ export interface JobRequest {
   readonly argv: readonly string[]
   readonly flags: SubmitFlags
   /** The options that answer questions. A repeated job's are only the new ones. @default flags */
-  readonly decisions?: DecisionFlags
+  readonly decisions?: DecisionFlags & Pick<JobOptions, 'samePath'>
   readonly isNotebook?: boolean
   /** The earlier run whose interrupted attempt it continues. */
   readonly resumedRun?: string
@@ -58,7 +59,10 @@ export interface JobPlan extends JobRequest, InputPlan {
   readonly hasSteps: boolean
   /** Whether it uses Slurm's job ID, as for a seed or a file name, so that two tasks must not share a job. */
   readonly needsOwnJob: boolean
-  readonly samePath: SamePath | undefined
+  /** Undefined if it runs at another path than the laptop's. */
+  readonly path: PathPlan | undefined
+  /** Set if planning has needed it already. */
+  readonly site: SiteReport | undefined
   /** Whether its scripts mention a GPU, or a library that would use one. */
   readonly mayUseGpu: boolean
 }
@@ -69,6 +73,7 @@ const MPI_LAUNCHER = /^[^#\n]*\b(mpirun|mpiexec)\b/m
  * Checks a job before anything is uploaded, and asks about all that it would lack.
  *
  * @param update - fetches the results of the project's earlier jobs first
+ * @param connection - without it, only the worker finds out that it cannot provide the laptop's path
  * @throws {CliError}
  */
 export async function planJob(
@@ -76,10 +81,27 @@ export async function planJob(
   host: string,
   request: JobRequest,
   update: InputRequest['update'] = async () => [],
+  connection?: Connection,
 ): Promise<JobPlan> {
   const { terminal } = deps
   const folder = followLinks(deps.environment.workingFolder)
   const { flags, decisions = flags, isNotebook = false } = request
+  let [path, site]: [JobPlan['path'], JobPlan['site']] = [undefined, undefined]
+
+  async function review(plan: InputPlan) {
+    site = undefined
+    const outcome = await planPath(deps, plan, {
+      ...flags,
+      typed: decisions.samePath,
+      hasSteps: readLaunch(request, plan).hasSteps,
+      async forbidsMounts() {
+        site = connection && (await requestSite(deps, connection, { ...plan, flags }, true))
+        return site !== undefined && site.found.batch !== 'none' && site.found.forbidsMounts
+      },
+    })
+    path = outcome && 'samePath' in outcome ? outcome : undefined
+    return [...findVariables(deps, request, plan).lacks, ...(outcome && 'decide' in outcome ? [outcome] : [])]
+  }
   const planned = await planInput(deps, {
     host,
     argv: request.argv,
@@ -87,29 +109,23 @@ export async function planJob(
     decisions,
     isNotebook,
     update,
-    review: async (plan) => findVariables(deps, request, plan).lacks,
+    review,
   })
-  const { gate, input, software, scan } = planned
+  const { input, software, scan } = planned
   if (input !== undefined) requireNamedInputs(input, software.argv)
   const { variables, locale } = await planVariables(deps, request, planned)
-  const directives = readDirectives(scan.entry?.text ?? '', flags.sbatch)
+  const { directives, source, hasSrun, hasRanks, hasSteps } = readLaunch(request, planned)
   const sweep = request.retry?.sweep ?? planTasks(folder, planned, { array: directives.array, ...flags })
   if (sweep !== undefined && flags.resume === true)
     throw new CliError('usage', '--resume is for a single job', {
       hint: "With --shared-folder, a sweep's interrupted task finds its checkpoints.",
     })
-  const ownScripts = scan.scripts.filter(({ isSubmitted }) => !isSubmitted)
-  const source = [request.argv.join(' '), ...ownScripts.map(({ text }) => text)].join('\n')
   const lacksValue =
     (flags.each ?? flags.values ?? flags.valuesFrom) !== undefined &&
     !request.argv.some((arg) => arg.includes('{}')) &&
     !source.includes('MUSTER_VALUE')
   const withValue = (tokens: readonly string[]) => (lacksValue ? [...tokens, '{}'] : tokens)
   const argv = withValue(planned.argv)
-  const hasSrun = /^[^#\n]*\bsrun\b/m.test(source)
-  const hasRanks = (flags.nodes ?? Number.parseInt(directives.options.get('nodes') ?? '1', 10)) > 1
-  const hasSteps = hasRanks || hasSrun
-  const samePath = await planSamePath(deps, host, gate.root, { ...flags, hasSteps })
 
   const texts = listTexts(request, planned)
   if (lacksValue) terminal.note('The command has no {}, so each value becomes its last argument.')
@@ -121,14 +137,6 @@ export async function planJob(
     ...warnAboutAssignments(argv),
   ])
     terminal.warn(warning)
-  if (host !== LOCALHOST)
-    for (const warning of warnAboutAbsolutePaths(
-      gate.root,
-      scan.sources,
-      deps.environment.home,
-      samePath !== undefined,
-    ))
-      terminal.warn(warning)
   if (input !== undefined) await reviewInput(deps, input, request)
   for (const note of software.notes) terminal.note(note)
   const hasShape = directives.options.keys().some((name) => /^(nodes|n?tasks|cpus)/.test(name))
@@ -145,10 +153,21 @@ export async function planJob(
     variables,
     locale,
     hasSteps,
-    samePath,
+    path,
+    site,
     mayUseGpu: texts.some((text) => /cuda|gpu|nvidia|torch|jax|tensorflow|keras|cupy/i.test(text)),
     needsOwnJob: usesJobId(texts, directives),
   }
+}
+
+/** Finds how a job starts its processes. */
+function readLaunch({ argv, flags }: JobRequest, { scan }: InputPlan) {
+  const directives = readDirectives(scan.entry?.text ?? '', flags.sbatch)
+  const ownScripts = scan.scripts.filter(({ isSubmitted }) => !isSubmitted)
+  const source = [argv.join(' '), ...ownScripts.map(({ text }) => text)].join('\n')
+  const hasSrun = /^[^#\n]*\bsrun\b/m.test(source)
+  const hasRanks = (flags.nodes ?? Number.parseInt(directives.options.get('nodes') ?? '1', 10)) > 1
+  return { directives, source, hasSrun, hasRanks, hasSteps: hasRanks || hasSrun }
 }
 
 function findVariables(deps: JobsDeps, request: JobRequest, plan: InputPlan) {

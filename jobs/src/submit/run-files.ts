@@ -1,3 +1,4 @@
+import { LOCALHOST } from '../cluster/local-connection.ts'
 import { shortHash } from '../laptop/local-state.ts'
 import { CACHE_NAMES, WITHHELD_NAMES } from '../laptop/project-files.ts'
 import type { JobStreams } from './job-streams.ts'
@@ -20,6 +21,8 @@ export interface RunSettings extends JobStreams, Partial<SamePath> {
   /** The project's path in the run's tree. Undefined with --no-copy. */
   readonly projectPath: string | undefined
   readonly subfolder: string | undefined
+  /** Whether what it writes elsewhere in the home is missing on this computer. */
+  readonly namesStrayFiles: boolean
   readonly buckets: readonly Readonly<Record<'name' | 'location' | 'id', string>>[]
   readonly installOn: string | undefined
   /** The patterns of `#SBATCH --output` and `--error`. */
@@ -52,7 +55,8 @@ export function renderRunFiles(
   const settings: RunSettings = {
     ...site,
     ...streams,
-    ...plan.samePath,
+    ...choosePath(plan, streams, site.batch),
+    namesStrayFiles: input !== undefined && plan.gate.host !== LOCALHOST,
     command: sweep === undefined ? argv : protectValues(argv, sweep),
     variables: Object.fromEntries(plain),
     locale: Object.fromEntries(plan.locale),
@@ -85,6 +89,13 @@ export function renderRunFiles(
   return Object.fromEntries(files)
 }
 
+/** A job that does not need the laptop's path goes without where that would cost her something. */
+function choosePath({ path, sweep }: JobPlan, streams: JobStreams, batch: RunSettings['batch']): SamePath | undefined {
+  // In a shell, she may start anything. A cluster's sweep may have many thousands of tasks, each with its own mounts.
+  const isCostly = streams.input === 'session' || (batch !== 'plain' && (sweep !== undefined || path?.usesMpi))
+  return path?.samePath.isPathOptional && isCostly ? undefined : path?.samePath
+}
+
 function requestsGpus({ flags, directives }: JobPlan): boolean {
   const isForGpus = ([name, value]: readonly [string, string | undefined]) =>
     /^(gpus|gres=.*gpu)/.test(`${name}=${value}`)
@@ -92,7 +103,7 @@ function requestsGpus({ flags, directives }: JobPlan): boolean {
 }
 
 /** The project keeps its name, and as many folders above it as the paths that start with `..` need. */
-function projectPathOf({ input, addedFiles, software, samePath }: JobPlan): string | undefined {
+function projectPathOf({ input, addedFiles, software }: JobPlan): string | undefined {
   if (input === undefined) return undefined
   const mounted = input.datasets.flatMap(({ mounts }) => mounts.map(({ name }) => name))
   const levelsUp = (paths: readonly string[]) =>
@@ -100,7 +111,6 @@ function projectPathOf({ input, addedFiles, software, samePath }: JobPlan): stri
   const inRepository = levelsUp([...addedFiles.keys()])
   const depth = Math.max(MIN_DEPTH, inRepository, levelsUp([...mounted, ...software.aliases]))
   const names: string[] = [...Array(depth).fill('_'), ...input.folder.split('/').filter(Boolean)].slice(-depth)
-  if (samePath !== undefined) return names.join('/')
   // Batch scripts rarely quote $SLURM_SUBMIT_DIR. But git knows the folders below its top by their names.
   return names.map((name, at) => (at < depth - inRepository ? name.replaceAll(/[^\w.+-]/g, '_') : name)).join('/')
 }

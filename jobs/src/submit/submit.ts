@@ -15,7 +15,7 @@ import type { Run, RunInfo } from '../cluster/runs.ts'
 import { readSiteOptions, rememberCluster } from '../cluster/select-cluster.ts'
 import { managedSlurm, slurm } from '../cluster/slurm.ts'
 import type { JobsDeps } from '../deps.ts'
-import { findLibraries, type Library } from '../laptop/libraries.ts'
+import type { Library } from '../laptop/libraries.ts'
 import { projectOf, projectOnCluster, removeUpload, saveStore, withFolderLock } from '../laptop/local-state.ts'
 import { saveUnfetched } from '../laptop/unfetched.ts'
 import { recordVariables } from '../laptop/variables.ts'
@@ -24,6 +24,7 @@ import { attachLibraries } from './data.ts'
 import type { JobStreams } from './job-streams.ts'
 import { admitToMachine } from './plain-machine.ts'
 import type { JobPlan } from './plan-job.ts'
+import { requestSite } from './request-site.ts'
 import { type RunSettings, renderRunFiles } from './run-files.ts'
 import { JobOptions, type RunRecord, readRecord, saveRecord } from './run-record.ts'
 import { projectTarget, reportMissing, uploadInput } from './upload-input.ts'
@@ -132,21 +133,12 @@ async function withSiteOptions(deps: JobsDeps, host: string, plan: JobPlan): Pro
 }
 
 /** Finds what would fail anyway before anything is uploaded. */
-async function prepare(
-  deps: JobsDeps,
-  connection: Connection,
-  { flags, gate, software, input, mayUseGpu }: JobPlan,
-): Promise<Site> {
+async function prepare(deps: JobsDeps, connection: Connection, plan: JobPlan): Promise<Site> {
+  const { flags, gate, software, mayUseGpu } = plan
   const { host } = connection
   const project = projectTarget(projectOnCluster(deps, host, gate.root))
   const { programs } = software
-  const libraries =
-    input === undefined || flags.container !== undefined ? [] : findLibraries([input, ...input.datasets])
-  const found = await connection.call(
-    'prepare',
-    { project, runsFolder: flags.runsFolder, programs, libraries: libraries.map(({ name }) => name) },
-    deps.signal,
-  )
+  const { found, libraries } = plan.site ?? (await requestSite(deps, connection, plan))
   if (found.batch === 'none') {
     throw new CliError('job-rejected', `${host} has neither Slurm nor HTCondor`, {
       hint: `Check that "sbatch" or "condor_submit" works in a login shell on ${host}. Without them, jobs run only on Linux, and not on a cluster's head.`,
@@ -200,7 +192,7 @@ async function prepare(
 
 function recordOf(
   deps: JobsDeps,
-  { typedArgv, flags, variables, software, sweep, repository, gate, samePath }: JobPlan,
+  { typedArgv, flags, variables, software, sweep, repository, gate }: JobPlan,
 ): RunRecord {
   const options = Object.fromEntries(Object.entries(flags).filter(([name]) => name in JobOptions.properties))
   const { env, unrecorded } = recordVariables(flags, variables)
@@ -209,7 +201,7 @@ function recordOf(
     folder: deps.environment.workingFolder,
     root: gate.root,
     command: typedArgv,
-    options: { ...options, env, ...(samePath && { samePath: true }) },
+    options: { ...options, env },
     unrecorded,
     ...(software.source !== undefined && { software: software.source, isInstalled: software.isInstalled }),
     ...(repository !== undefined && { commit: repository.commit }),

@@ -1,6 +1,8 @@
 """A run is submitted once or leaves nothing behind, and its summary names what has failed."""
 
 import json
+import os
+import shutil
 import time
 from pathlib import Path
 
@@ -8,7 +10,8 @@ import pytest
 from project import SETTINGS, sweep_files
 from trees import read_tree, write_tree
 
-from muster.login.submit import prepare, submit
+from muster.batch import detect
+from muster.login.submit import submit
 from muster.login.summary import summarize
 
 
@@ -69,22 +72,6 @@ def test_a_job_that_a_full_queue_has_refused_is_not_submitted_later(project, clu
     assert submit_run(project)["message"] == "its queue is full"
 
 
-def test_unfetched_results_of_this_project_are_named(cluster):
-    cluster.prints("scontrol", {"": "ClusterName = here\n"})
-    ended = {"files": "", "started": "", "exit": "0"}
-    runs = [
-        ended,
-        {"files": "", "started": "", "end": "{}"},
-        *({name: text for name, text in ended.items() if name != missing} for missing in ended),
-        {**ended, "canceled": ""},
-        {**ended, "cluster": "elsewhere"},
-    ]
-    for number, files in enumerate(runs):
-        cluster.add_run({**files, "job": str(number)}, str(number), project="fit")
-    cluster.add_run(ended, "9", project="other")
-    assert prepare(cluster.request(), "fit")["unfetched"] == ["0", "1"]
-
-
 def test_every_task_without_an_exit_code_of_0_has_failed(cluster):
     run = cluster.add_run({"end": '{"state": "FAILED"}'}, taskCount=6)
     claims = {f"claims/{task}": f"-> {task}" for task in range(1, 6)}
@@ -106,3 +93,22 @@ def test_a_failed_child_is_reported_even_if_the_job_has_completed(cluster, state
     cluster.prints("squeue", {"": "8|FAILED\n"})
     summary = summarize(cluster.request(), "1")
     assert (summary["failedChildren"], summary["log"]["text"]) == ([{"job": "8", "state": "FAILED"}], log)
+
+
+@pytest.mark.parametrize(
+    ("script", "expected"),
+    [
+        ("echo 'scontrol: fatal: Could not establish a configuration source' >&2; exit 1", "plain"),
+        ('[ -n "$SLURM_CONF" ] || { echo "Could not establish a configuration source" >&2; exit 1; }', "slurm"),
+        ("echo 'Unable to contact slurm controller' >&2; exit 1", "slurm"),
+    ],
+)
+def test_a_slurm_client_without_any_configuration_is_no_batch_system(cluster, monkeypatch, script, expected):
+    monkeypatch.setattr(detect, "SLURM_CONFIG", cluster.home / "none")
+    monkeypatch.setattr(os, "environ", dict(os.environ))
+    monkeypatch.setattr(
+        shutil, "which", lambda name, path=None: f"{cluster.home}/bin/{name}" if name != "condor_submit" else None
+    )
+    cluster.script("scontrol", script)
+    (cluster.home / ".profile").write_text("export SLURM_CONF=/site/slurm.conf" if "SLURM_CONF" in script else "")
+    assert detect.detect_batch([]).name == expected

@@ -64,7 +64,7 @@ async function findOrSubmit(deps: JobsDeps, connection: Connection, flags: Flags
   }
   const argv = ['bash', '-c', 'exec bash "$MUSTER_RUN/program/shell/notebook.sh"']
   const request = { argv, flags: { time: DEFAULT_HOURS * 60, ...flags }, isNotebook: true }
-  const plan = await planJob(deps, connection.host, request, fetchEarlierResults(deps, connection, flags))
+  const plan = await planJob(deps, connection.host, request, fetchEarlierResults(deps, connection, flags), connection)
   const run = await submitJob(deps, connection, plan)
   const limit = flags.time === undefined ? ` It ends after ${DEFAULT_HOURS} hours at the latest.` : ''
   terminal.note(`Submitted job ${run.job} to ${connection.host}.${limit}`)

@@ -74,8 +74,8 @@ export function addSubmitOptions(command: Command, defaultTime: string): Command
         'Answer no: run without this variable, path or job-ID (repeatable, remembered)',
         repeated,
       )
-      .option('--same-path', "Run at this computer's path of the project, as MLflow and CMake need (remembered)")
-      .option('--no-same-path', 'Stop doing so')
+      .option('--same-path', "Require this computer's path of the project (remembered; default: if possible)")
+      .option('--no-same-path', 'Run at another path, without a user namespace (remembered)')
       .option('--git-history', "Also send git's other branches, and the earlier versions of your files")
       .option('--no-copy', 'Run in your home folder on the cluster, and copy nothing')
       .optionsGroup('On a machine without a batch system:')

@@ -93,7 +93,7 @@ async function run(deps: JobsDeps, argv: readonly string[], flags: Flags): Promi
   await using connection = await connectToCluster(announcingJob(deps, flags), flags.cluster)
   const { host } = connection
   const request = flags.retry === undefined ? { argv, flags } : await planRetry(deps, connection, argv, flags)
-  const plan = await planJob(deps, host, request, fetchEarlierResults(deps, connection, flags))
+  const plan = await planJob(deps, host, request, fetchEarlierResults(deps, connection, flags), connection)
   const streams = chooseStreams(deps, plan, flags)
   const submitted = await submitJob(deps, connection, plan, streams)
   const { job } = submitted

@@ -110,9 +110,13 @@ class Changes:
             self.renamed.append(escaped)
 
     def _list_provided(self) -> List[str]:
-        """Lists what the worker has put into the tree: environments and S3 data."""
+        """Lists what the worker has put into the tree: environments, S3 data, and the mount points of outside paths."""
+        settings = self._run.settings
+        points = [os.path.relpath(path, settings.laptop_path) for path in settings.outside_paths.values()]
+        for name in settings.outside_paths:
+            points = [point for point in points if not is_below(name, point) and not is_below(point, name)]
         aliases = read_json(self._run.software / "plan.json", {}).get("aliases", [])
-        return [*aliases, *(bucket["name"] for bucket in self._run.settings.buckets)]
+        return [*aliases, *points, *(bucket["name"] for bucket in settings.buckets)]
 
     def _name_of(self, path: str) -> str:
         parts = os.path.relpath("/" + path, "/" + self._project).split("/")

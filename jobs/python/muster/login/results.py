@@ -21,6 +21,8 @@ from muster.login.uploads import mark_used, read_listing
 from muster.login.workspace import delete_workspace, has_own_tree
 from muster.manifest import scan, without_ctime
 from muster.run import Run
+from muster.stray_files import list_stray_files
+from muster.worker.same_path import with_real_paths
 
 # Results up to this size travel in the response, which saves starting rsync.
 INLINE_BYTES = 2**20
@@ -29,6 +31,7 @@ MAX_RETURNED_INPUT_BYTES = 2**24
 ENTRIES_PER_EVENT = 2000
 # How many paths are sent for a warning. The laptop names only a few.
 MAX_NAMED = 100
+MAX_LINKS = 8
 
 
 class Download:
@@ -36,6 +39,7 @@ class Download:
 
     def __init__(self, run: Run) -> None:
         self._folders = (run.tree, run.folder / "tasks")
+        self._run = run
         self._project = run.files
         self._uploaded = read_listing(project_of(run))
         self._names: Dict[Path, str] = {}
@@ -73,8 +77,15 @@ class Download:
         self._names[source] = name
         return {"kind": "file", "size": stats.st_size, "mode": stats.st_mode & 0o777, "time": stats.st_mtime}
 
+    def _resolve(self, link: Path) -> Path:
+        """A link to the laptop's path leads into the run's copy, as it did for the job."""
+        for _ in range(MAX_LINKS):
+            if os.path.islink(link):
+                link = link.parent / with_real_paths(self._run, os.readlink(link), self._project)
+        return real_path(link)
+
     def _describe_link(self, name: str, source: Path) -> Json:
-        real = real_path(source)
+        real = self._resolve(source)
         if not any(is_below(real, folder) for folder in self._folders):
             return {"kind": "outside-link"}
         target = os.path.relpath(real, source.parent)
@@ -160,6 +171,7 @@ def collect(request: Request, name: str, only: Optional[List[str]] = None) -> Un
         "deletedByTasks": sorted(changes.deleted_by_tasks)[:MAX_NAMED],
         "unfinished": sorted(changes.unfinished)[:MAX_NAMED],
         "renamed": changes.renamed[:MAX_NAMED],
+        "strayFiles": list_stray_files(run) if is_over else [],
         "latestTime": min(max(times), time.time() + 60),
     }
 

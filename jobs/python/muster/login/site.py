@@ -17,6 +17,7 @@ from muster.files import list_folder, read_text, real_path, remove, write_file, 
 from muster.private_folder import claim_private_folder, find_exposure, user_name
 from muster.programs import read_login_variables
 from muster.run import Run
+from muster.software.machine import list_shell_folders
 
 
 class Site:
@@ -92,6 +93,9 @@ class Site:
         """Returns the programs that a job would not find here. A login shell is slow, so its PATH is remembered."""
         record = self.store / ".login-path"
         missing = [name for name in programs if not shutil.which(name)]
+        if missing and self.batch.name == "plain":
+            folders = ":".join(list_shell_folders(self.store))
+            missing = [name for name in missing if not shutil.which(name, path=folders)]
         if all(shutil.which(name, path=read_text(record)) for name in missing):
             return []
         path = read_login_variables().get("PATH")

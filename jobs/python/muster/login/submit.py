@@ -19,13 +19,18 @@ from muster.login.site import Request
 from muster.login.workspace import create_workspace, delete_workspace
 from muster.programs import relay
 from muster.run import Run
+from muster.worker.same_path import can_mount
 
 # Time after which the user learns what a submission is waiting for.
 SLOW_SECONDS = 10
 
 
 def prepare(
-    request: Request, project: str, runs_folder: str = "", programs: Sequence[str] = (), libraries: Sequence[str] = ()
+    request: Request,
+    runs_folder: str = "",
+    programs: Sequence[str] = (),
+    libraries: Sequence[str] = (),
+    needs_mounts: bool = False,
 ) -> Json:
     """Describes the cluster, so that the CLI can refuse a job before it uploads anything."""
     site = request.site
@@ -34,8 +39,6 @@ def prepare(
         return {"batch": "none"}
     problem = site.claim_store(runs_folder)
     delete_expired_runs(site)
-    ended = [run for run in site.runs() if run.has("files") and (run.has("exit") or run.has("end"))]
-    ended = [run for run in ended if run.has("started") and not run.has("canceled")]
     return {
         "batch": batch.name,
         "isManaged": batch.is_managed(),
@@ -46,7 +49,7 @@ def prepare(
         "isDefaultStore": site.store == site.index,
         "storeProblem": problem,
         "rsyncPath": "." if problem else site.rsync_path(site.store),
-        "unfetched": [run.job for run in ended if run.job and run.settings.project == project and site.is_ours(run)],
+        "forbidsMounts": needs_mounts and not can_mount(),
         "missingPrograms": [] if problem else site.find_missing(programs),
         "missingLibraries": find_missing_libraries(libraries),
         # Only an interactive login shows the cluster's warnings by itself.

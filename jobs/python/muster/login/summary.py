@@ -7,7 +7,6 @@ from muster.batch.detect import batch_of
 from muster.encoding import Json
 from muster.errors import ProgramFailure
 from muster.files import list_folder, read_cached_json, read_tail, read_text
-from muster.login.recorded_paths import find_recorded_path
 from muster.login.site import Request
 from muster.login.status import recorded_children
 from muster.run import Run
@@ -45,7 +44,6 @@ def summarize(request: Request, name: str) -> Json:
             "text": "".join(read_tail(run.folder / log, LOG_BYTES) for log in logs),
             "task": first["name"] if first else "",
         },
-        "recordedPath": find_recorded_path(run),
         "isManaged": run.settings.is_managed,
         "workers": batch.worker_sizes() if has_failed and run.settings.is_managed else [],
     }

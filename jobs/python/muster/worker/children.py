@@ -14,7 +14,9 @@ from muster.errors import Failure
 from muster.files import read_text, write_file
 from muster.programs import Variables, replace_process
 from muster.run import Run
+from muster.worker.same_path import at_laptop_path, with_real_paths
 from muster.worker.setup import set_up_job
+from muster.worker.supervise import Command, execute
 
 # The options in sbatch(1) that never take the next argument as their value.
 SHORT_FLAGS = "HhIOQsVvW"
@@ -60,9 +62,8 @@ def submit_child(run: Run, sbatch: str, arguments: List[str]) -> int:
         raise Failure("sbatch: error: this run has been canceled")
     submission = parse_arguments(arguments)
     if not INFORMATIONAL.intersection(submission.options):
-        if run.settings.laptop_path:
-            raise Failure("sbatch: error: other jobs would not have this job's path. Run it with --no-same-path.")
-        arguments = _insert_setup(run, submission) or arguments
+        options = _leave_laptop_path(run, submission.options)
+        arguments = _insert_setup(run, submission._replace(options=options)) or arguments
     # With --wait, the ID comes long before the end.
     with subprocess.Popen([sbatch, *arguments], env=_child_variables(), stdout=subprocess.PIPE) as child:
         for line in child.stdout or ():
@@ -71,6 +72,21 @@ def submit_child(run: Run, sbatch: str, arguments: List[str]) -> int:
                 run.write("children/" + job)
             os.write(1, line)
     return child.returncode
+
+
+def _leave_laptop_path(run: Run, arguments: List[str]) -> List[str]:
+    """Slurm opens logs and changes to the current folder outside the namespace. Returns the arguments for it."""
+    if run.is_at_laptop_path:
+        os.environ["PWD"] = with_real_paths(run, os.getcwd(), run.files)
+        os.chdir(os.environ["PWD"])
+    return [with_real_paths(run, argument, run.files) for argument in arguments]
+
+
+def start_step(run: Run, srun: str, *arguments: str) -> int:
+    """Stands in for an `srun` that no script has shown. Its steps get the same files, but at their real path."""
+    if not run.settings.is_path_optional and not INFORMATIONAL.intersection(arguments[:1]):
+        raise Failure(f"srun: error: a step would lack {run.settings.laptop_path}. Run the job with --no-same-path.")
+    return replace_process([srun, *_leave_laptop_path(run, list(arguments))], os.environ)
 
 
 def _insert_setup(run: Run, submission: Submission) -> Optional[List[str]]:
@@ -90,7 +106,8 @@ def _insert_setup(run: Run, submission: Submission) -> Optional[List[str]]:
     write_file(original, script, 0o700)
     if not script.startswith("#!") or "\r\n" in script:
         return [*options, str(original)]
-    directives = takewhile(lambda line: re.match(r"\s*(#|$)", line), script.split("\n")[1:])
+    lines = with_real_paths(run, script, run.files).split("\n")[1:]
+    directives = takewhile(lambda line: re.match(r"\s*(#|$)", line), lines)
     start = " ".join(shlex.quote(part) for part in [*run.command_for("child"), str(original)])
     write_file(launcher, "\n".join(["#!/bin/bash", *directives, f'exec {start} "$@"\n']))
     return [*options, str(launcher), *operands[1:]]
@@ -108,4 +125,5 @@ def run_child(run: Run, *command: str) -> int:
     has_inherited = "MUSTER_RUN" in os.environ
     os.environ["MUSTER_RUN"] = str(run.folder)
     prepared = set_up_job(run, fails_run=False)
-    return replace_process(command, {**limit_threads(), **(os.environ if has_inherited else prepared.env)})
+    child = Command(list(command), {**limit_threads(), **(os.environ if has_inherited else prepared.env)}, Path.cwd())
+    return execute(at_laptop_path(run, child, run.files) if run.is_at_laptop_path else child, {})

@@ -4,6 +4,7 @@ import os
 import shutil
 import signal
 import time
+from contextlib import suppress
 from pathlib import Path
 from typing import List
 
@@ -15,6 +16,7 @@ from muster.manifest import record_exit, record_start
 from muster.programs import say
 from muster.run import Run
 from muster.software.python_check import apply_refusal
+from muster.stray_files import list_stray_files
 from muster.worker.restart import prepare_restart
 from muster.worker.same_path import at_laptop_path
 from muster.worker.setup import Prepared, set_up, set_up_job
@@ -49,6 +51,10 @@ def run_job(run: Run) -> int:
         save_log(run, command.folder, settings.error_file, ["stderr"])
     if not outcome.was_terminated:
         record_exit(run)
+        # Otherwise this waits for the fetch, which reports a failure too.
+        if not run.has("children"):
+            with suppress(OSError):
+                list_stray_files(run)
         run.write("exit", outcome.code)
         shutil.rmtree(run.secrets, ignore_errors=True)
     return outcome.code
@@ -90,7 +96,7 @@ def build_command(run: Run, prepared: Prepared, argv: List[str]) -> Command:
         env["OMP_NUM_THREADS"] = prepared.env["OMP_NUM_THREADS"]
     # env accepts leading variables, and runs a script that has no #! line.
     command = Command([*prepared.wrapper, "env" if prepared.wrapper else "/usr/bin/env", "--", *argv], env, folder)
-    return at_laptop_path(run, command, prepared.root) if run.settings.laptop_path else command
+    return at_laptop_path(run, command, prepared.root) if run.is_at_laptop_path else command
 
 
 def save_log(run: Run, folder: Path, pattern: str, logs: List[str], task: int = 0) -> None:

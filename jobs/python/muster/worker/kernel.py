@@ -3,6 +3,7 @@
 import errno
 import os
 import signal
+import stat
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Union
@@ -12,7 +13,7 @@ CLONE_NEWNS, CLONE_NEWUSER = 0x20000, 0x10000000
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
 # From <sys/mount.h>.
 MS_RDONLY, MS_REMOUNT, MS_BIND, MS_MOVE, MS_REC = 0x1, 0x20, 0x1000, 0x2000, 0x4000
-MS_UNBINDABLE, MS_PRIVATE, MNT_DETACH = 0x20000, 0x40000, 0x2
+MS_UNBINDABLE, MS_PRIVATE, MS_SLAVE, MNT_DETACH = 0x20000, 0x40000, 0x80000, 0x2
 
 _libc: Any = None
 # Python can be built without ctypes.
@@ -51,6 +52,30 @@ def enter_private_mounts() -> None:
 
 def mount(source: Union[str, Path], target: Path, flags: int, kind: str = "", options: bytes = b"") -> None:
     _call("mount", os.fsencode(source), os.fsencode(target), kind.encode(), flags, options)
+
+
+def enter_mount_namespace() -> None:
+    """Root needs no user namespace, in which it could no longer install packages or change owners."""
+    try:
+        _call("unshare", CLONE_NEWNS)
+    except PermissionError:
+        enter_private_mounts()
+    mount("", Path("/"), MS_REC | MS_SLAVE)
+
+
+def create_mount_point(source: Path, target: Path) -> None:
+    if os.path.exists(target):
+        return
+    is_folder = stat.S_ISDIR(source.stat().st_mode)
+    (target if is_folder else target.parent).mkdir(parents=True, exist_ok=True)
+    if not is_folder:
+        target.touch()
+
+
+def bind(source: Path, target: Path) -> None:
+    """A target that is missing must be in a folder of the run's."""
+    create_mount_point(source, target)
+    mount(source, target, MS_BIND | MS_REC)
 
 
 def replace_root(folder: Path) -> None:

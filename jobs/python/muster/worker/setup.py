@@ -21,7 +21,7 @@ from muster.software.tools import Tools
 from muster.sweep import is_fully_claimed
 from muster.worker.locales import apply_locale
 from muster.worker.s3 import download_buckets
-from muster.worker.same_path import require_laptop_path
+from muster.worker.same_path import choose_path
 
 SHARED_FILE_SYSTEMS = "nfs|lustre|gpfs|fhgfs|beegfs|ceph|panfs|afs|wekafs|cifs|glusterfs"
 
@@ -131,8 +131,8 @@ def set_up_job(run: Run, fails_run: bool = True) -> Prepared:
     with (run.folder / "setup").open("a") as log:
         os.dup2(log.fileno(), 2)
     try:
-        if run.settings.laptop_path:
-            require_laptop_path(run)
+        if run.is_at_laptop_path:
+            choose_path(run)
         if batch.allocation().node_count == 1 or relay(batch.on_each_node(run.command_for("join")), say):
             return set_up(run)
     except (Failure, OSError) as error:

@@ -14,6 +14,7 @@ from muster.run import Run, Task
 from muster.software.python_check import apply_refusal
 from muster.sweep import is_fully_claimed
 from muster.worker.job import build_command, save_log
+from muster.worker.same_path import with_real_paths
 from muster.worker.setup import Prepared
 from muster.worker.task_folder import TaskFolder, TaskFolders, delete_task_folder, list_deleted, stamp_of
 from muster.worker.task_supervisor import TaskEnd, TaskSupervisor
@@ -182,8 +183,9 @@ def _stage_results(run: Run, folder: TaskFolder, staged: Path) -> List[str]:
             continue
         source, name = folder.changes / entry, os.path.join(folder.covered, entry)
         target = staged / name[len(project) + 1 :] if is_below(name, project) else run.tree / name
-        if stat.S_ISLNK(stats.st_mode) and is_below(os.readlink(source), folder.tree):
-            write_link(target, os.path.relpath(os.readlink(source), (folder.tree / name).parent))
+        link = with_real_paths(run, os.readlink(source), folder.tree / project) if stat.S_ISLNK(stats.st_mode) else ""
+        if is_below(link, folder.tree):
+            write_link(target, os.path.relpath(link, (folder.tree / name).parent))
         else:
             first = copies.setdefault(stats.st_ino, target) if stats.st_nlink > 1 else target
             copy_entry(source if first == target else first, target, is_shared=first != target)
