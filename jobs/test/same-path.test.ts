@@ -50,3 +50,16 @@ test("a build at the cluster's path keeps that path", async () => {
   const { plan } = createProject({ 'CMakeCache.txt': '/h/muster-runs/.projects/0123456789abcdef/tree/a/b/local' })
   expect((await plan()).path).toBeUndefined()
 })
+
+test('an allowed folder is sent while a file contains its path', async () => {
+  const { root, write, add, plan } = createProject()
+  write({ 'lab/tools/fit.py': '' })
+  expect((await plan({ allow: ['../lab/tools'] })).sent).toEqual(['fit.py'])
+  expect((await plan()).sent).toEqual([])
+  add({ 'study.yaml': 'tools: ~/lab/tools' })
+  expect((await plan()).path?.samePath).toMatchObject({
+    isPathOptional: false,
+    laptopHome: root,
+    outsidePaths: { '../lab/tools': `${root}/lab/tools` },
+  })
+})

@@ -38,6 +38,19 @@ describe("the laptop's path", { tags: PLAIN_MACHINE_NEEDS }, () => {
     expect(await run('ls; cat out/fit')).toBe('muster-runs\nout\n1\n')
   })
 
+  test('holds for an allowed folder too', async () => {
+    const { start, folder, home } = await setUp()
+    mkdirSync(join(home, 'lab/tools'), { recursive: true })
+    writeFileSync(join(home, 'lab/tools/fit.py'), 'print("fit")')
+    writeFileSync(join(home, 'big.csv'), 'data\n')
+    writeFileSync(join(folder, 'main.py'), `import sys; sys.path.insert(0, "${home}/lab/tools"); import fit`)
+    expect((await start('python3 main.py').ended).stderr).toContain(`--allow ${home}/lab/tools`)
+    const options = ['--allow', `${home}/lab/tools`, '--data', `${home}/big.csv`]
+    const { stdout, stderr } = await start(`python3 main.py; cat ${home}/big.csv`, ...options).ended
+    expect(stdout, stderr).toBe('fit\ndata\n')
+    expect(stderr).not.toMatch(/outside/)
+  })
+
   test('gives each task of a sweep its own folder at that path, with the inputs beside it', async () => {
     const { start, folder, home, read } = await setUp()
     mkdirSync(join(home, 'data'))

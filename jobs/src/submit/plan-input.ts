@@ -16,7 +16,7 @@ import { type CommandScan, scanCommand } from '../laptop/scripts.ts'
 import { listNamedVariables, selectPythonVariables } from '../laptop/variables.ts'
 import { planSoftware, type SoftwarePlan } from '../software/plan-software.ts'
 import { type Attachment, attach, type JobInput, listInput, pathInJob } from './data.ts'
-import { findOutsidePaths, findQuotedNeighbors, translateArguments } from './outside-paths.ts'
+import { findAbsolutePaths, findOutsidePaths, findQuotedNeighbors, translateArguments } from './outside-paths.ts'
 import type { JobOptions } from './run-record.ts'
 
 /** A job's files and software. Each decides a part of the other. */
@@ -134,6 +134,12 @@ async function planInProject(
   if (outer !== undefined && gate.consent.require([outer]).length > 0) return outer.real
   const { attachments, proposal } = planOutside(deps, request, gate, { listed, software, scan, isChosen })
   if (proposal !== undefined) lacks.push(proposal)
+  const uses = {
+    scan,
+    allow: request.decisions.allow,
+    known: [...attachments, ...software.outside, ...software.readOutside],
+  }
+  attachments.push(...gate.consent.request(await findAbsolutePaths(deps, gate, listed, uses)))
   const needed = [...software.outside.filter(({ isCheckout }) => !isCheckout), ...software.readOutside]
   // Until then, the job cannot start, and nothing of its software is listed.
   if (gate.consent.require(needed).length < needed.length)
