@@ -196,7 +196,7 @@ describe('a job on Slurm gives the result that the laptop gives', OPTIONS, () =>
 
     test('f30: a result in the home is named', async () => {
       copy(parent, 'f30-result-in-home')
-      expect(await shell('cd there/f30-*; muster run -- python3 main.py 2>&1 || true')).toContain('f30-results')
+      expect(await shell('cd there/f30-*; muster run -- python3 main.py 2>&1')).toContain('~/f30-results/fit.csv')
     })
   })
 

@@ -30,10 +30,13 @@ def cover(run: Run, folder: Path, points: Dict[Path, Path], needed: List[Path]) 
         names.update(os.listdir(folder))
     if run.settings.is_path_optional and (is_automounted or len(names) > MAX_OPTIONAL_ENTRIES):
         raise Failure(f"{folder} has too many entries")
+    is_writable = os.access(folder, os.W_OK)
+    # A cluster's jobs meet in their home, and would not see each other's new entries.
+    if run.settings.is_path_optional and is_writable and run.settings.batch != "plain":
+        raise Failure(f"{folder} is in use")
     record = run.folder / "covers" / digest(str(folder))
     draft = record / "entries"
     draft.mkdir(parents=True, exist_ok=True)
-    is_writable = os.access(folder, os.W_OK)
     if is_writable:
         write_link(record / "folder", folder)
         added = names.union(point.relative_to(folder).parts[0] for point in points).difference(os.listdir(draft))

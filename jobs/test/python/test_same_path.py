@@ -60,6 +60,13 @@ def test_a_job_that_cannot_have_its_path_fails_before_it_starts_unless_it_can_do
     assert not run.is_at_laptop_path
 
 
+def test_on_a_cluster_only_a_job_that_needs_her_path_covers_the_home(cluster):
+    run = cluster.add_run(batch="slurm", projectPath="lab/fit", laptopPath=f"{cluster.home}/fit", isPathOptional=True)
+    run.files.mkdir(parents=True)
+    choose_path(run)
+    assert not run.is_at_laptop_path
+
+
 def test_what_a_job_adds_to_a_covered_home_arrives_there_and_replaces_nothing(cluster):
     home = cluster.home
     write_file(home / "old", "old\n")
