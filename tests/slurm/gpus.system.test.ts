@@ -134,16 +134,17 @@ describe.each(TESTED_RELEASES)(
     })
 
     test('two halves share a card, and a worker that registered without shards gets them', async () => {
-      const isIdle = `[ "$(sinfo --noheader --Node --nodes=${SETUP.name} --format=%T)" = idle ]`
-      await untilTrue(head, isIdle)
+      const state = () => head.must(`sinfo --noheader --Node --nodes=${SETUP.name} --format='%T %E'`)
+      const untilIdle = () => expect.poll(state, { interval: 1000 }).toBe('idle none')
+      await untilIdle()
       await worker.must('systemctl stop slurmd')
       await head.must(`scontrol delete NodeName=${SETUP.name}`)
       // As 0.5.0 started it.
       await worker.must(`sed -i /Name=shard/d /etc/slurm/gres.conf
         systemd-run --unit=former /usr/sbin/slurmd -D -Z --conf 'CPUs=2 RealMemory=100 Gres=gpu:t4:2'`)
-      await untilTrue(head, isIdle)
+      await untilIdle()
       await worker.must('systemctl stop former; systemctl start slurmd')
-      await untilTrue(head, isIdle)
+      await untilIdle()
 
       await head.must(
         `sbatch -D / -o /tmp/card-%a --mem=10M --gres=shard:t4:30 --array=1-2 --wrap 'printenv CUDA_VISIBLE_DEVICES; sleep 600'`,

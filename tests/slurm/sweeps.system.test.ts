@@ -259,7 +259,8 @@ if grep -q 1 '{}'; then mkdir x; touch x/y; elif grep -q 2 {}; then touch X; fi`
       const copies = globSync(`${laptop.clusterHome}/muster-runs/{.projects/*/upload,*/files}/${name}`)
       expect([copies.length, new Set(copies.map((file) => statSync(file).ino)).size]).toEqual([2, 1])
       openGate(layout)
-      await outputOf(run)
+      // Only in an overlay can the tasks write to it.
+      expect((await run.ended).code, run.stderr()).toBe(layout === 'overlays' ? 3 : 0)
       const content = contentOf(folder)
       expect(content['job-N/2.log']).toBe('3000000\n')
       expect(content[`job-N/2/${name}`]).toBe(layout === 'links' ? undefined : '2\n')
