@@ -88,13 +88,15 @@ describe("the user's environment", () => {
     ['requirements.txt', 'six>=9\nappnope\nlisted; python_version < "3"', 'six\nlisted'],
     ['pyproject.toml', '[project]\ndependencies = ["Six"]', '[project]\ndependencies = ["six", "listed"]'],
     ['environment.yml', 'dependencies: [python=3.9, pip: [six]]', 'dependencies: [six, listed]'],
-  ])('gives way to %s only if it lacks a listed package', async (name, satisfied, longer) => {
+  ])('gives way to %s only if it lacks a listed package that the command uses', async (name, satisfied, longer) => {
     const { write, install, plan } = setUp()
     install('local/.venv', 'six')
     write({ [`local/${name}`]: satisfied })
     expect((await plan()).software.source).toBe('your .venv')
     write({ [`local/${name}`]: longer })
-    const { software } = await plan()
+    expect((await plan()).software.source).toBe('your .venv')
+    write({ 'local/main.py': 'import listed' })
+    const { software } = await plan('python main.py')
     expect(software.notes).toEqual([
       `Not using your .venv, which lacks listed of ${name}. Using the software of ${name}.`,
     ])

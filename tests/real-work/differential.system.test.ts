@@ -42,7 +42,7 @@ const TRIALS: Readonly<Record<string, Trial>> = {
 }
 /** Trials of which folder a job gets, and of what it leaves there. */
 const FOLDER_TRIALS: Readonly<Record<string, Trial>> = {
-  'f15-nested-project': { edit: 'cp ../data/in.csv ../data/more.csv' },
+  'f15-nested-project': { edit: 'cp ../data/in.csv ../data/more.csv', options: '--project ..' },
   'f16-make-clean': { edit: 'sed -i s/=1000/=7/ Makefile; make -s clean', options: '--accept sim' },
   'f17-cleared-results': { edit: 'muster run -- python3 simulate.py 1' },
   'f18-linked-output': { edit: 'sed -i s/0.1/0.2/ train.py', options: '--allow-write ../disk' },

@@ -115,14 +115,11 @@ export interface Sync {
   readonly target: string
   /** For data, the path under which the job finds it. */
   readonly dataName?: string
-  /** Whether only its progress is shown. */
-  readonly isQuiet?: boolean
 }
 
-/** Sends what has changed, and reports how much that was. */
-export async function upload(deps: ComputerDeps, connection: Connection, sync: Sync): Promise<void> {
+/** Sends what has changed. @returns a sentence about how much that was, unless there are no files */
+export async function upload(deps: ComputerDeps, connection: Connection, sync: Sync): Promise<string | undefined> {
   const { id, files, target, dataName } = sync
-  const { host } = connection
   const listed = [...files.stats]
   const listing = listed.map(([path, { size, mode, mtimeNs }]) => {
     const numbers = [size, mode & 0o777n, mtimeNs / 1_000_000_000n, mtimeNs % 1_000_000_000n]
@@ -141,13 +138,11 @@ export async function upload(deps: ComputerDeps, connection: Connection, sync: S
   const bytes = changed.length === 0 ? 0 : await send(deps, connection, sync, changed)
   if ([...synced.keys()].some(isEdited)) await saveSynced(deps, id, files.versions)
 
-  if (files.fileCount === 0 || sync.isQuiet) return
+  if (files.fileCount === 0) return undefined
   const count = `${changed.length < files.stats.size ? `${changed.length} of ` : ''}${formatCount(files.fileCount, 'file')}`
-  deps.terminal.note(
-    changed.length === 0
-      ? `${dataName ?? 'This folder'} is up to date on ${host}.`
-      : `Uploaded ${count}${dataName === undefined ? '' : ` of ${dataName}`} to ${host} (${formatBytes(bytes)} sent).`,
-  )
+  return changed.length === 0
+    ? `${dataName ?? 'This folder'} is up to date.`
+    : `Uploaded ${count}${dataName === undefined ? '' : ` of ${dataName}`} (${formatBytes(bytes)} sent).`
 }
 
 /** @returns the bytes sent */

@@ -35,11 +35,21 @@ export function reportResults({ terminal, environment }: JobsDeps, applied: Appl
   else if (line !== '') terminal.note(line)
 }
 
-/** Counts the files in each top folder. What could run comes first, so that many other files cannot hide it. */
+/**
+ * Counts the files in each top folder, and names the deepest folder that holds them.
+ * What could run comes first, so that many other files cannot hide it.
+ */
 export function countByFolder(paths: readonly string[]): readonly string[] {
   const groups = [...Map.groupBy(paths, (path) => /^(\.\.\/)*[^/]*/.exec(path)?.[0] ?? path)]
   const rank = (members: readonly string[]) => (members.every(isData) ? 1 : 0) + (members.length > 1 ? 0 : 0.5)
   return groups
     .toSorted(([, left], [, right]) => rank(left) - rank(right))
-    .flatMap(([top, members]) => (members.length === 1 ? members : `${top}/ (${members.length} files)`))
+    .flatMap(([, members]) => (members.length === 1 ? members : `${commonFolderOf(members)} (${members.length} files)`))
+}
+
+/** Returns it with a final slash. */
+function commonFolderOf([first = '', ...others]: readonly string[]): string {
+  let folder = `${first}/`
+  for (const path of others) while (!`${path}/`.startsWith(folder)) folder = folder.replace(/[^/]*\/$/, '')
+  return folder
 }

@@ -44,13 +44,13 @@ interface Site {
 /** An upload that takes longer has a worker launched meanwhile. */
 const WARM_UP_MS = 3000
 
-/** Uploads a job's input, and submits it. @returns the run, with its `path` on the cluster @throws {CliError} */
+/** Uploads a job's input, and submits it. @returns the run, with its `path` on the cluster and a `summary` for the user @throws {CliError} */
 export async function submitJob(
   deps: JobsDeps,
   connection: Connection,
   planned: JobPlan,
   streams: JobStreams = { input: 'none' },
-): Promise<Run & { readonly path: string }> {
+): Promise<Run & { readonly path: string; readonly summary: string }> {
   const { host } = connection
   const folder = deps.environment.workingFolder
   const plan = await withSiteOptions(deps, host, planned)
@@ -81,20 +81,22 @@ export async function submitJob(
   }
   await using warmUp = site.settings.isManaged ? scheduleWarmUp(deps, connection, batch, run, plan) : undefined
 
+  let uploadSummary: string | undefined
   const result = await withFolderLock(deps, plan.gate.root, async () => {
     const uploaded = input && (await uploadInput(deps, connection, input, { run, store: site.store, plan }))
+    uploadSummary = uploaded?.summary
     warmUp?.skip()
     await saveRecord(deps, run, record)
     const addedFiles = Object.fromEntries(
       Array.from(plan.addedFiles, ([path, bytes]) => [path, bytes.toString('base64')]),
     )
-    const workspace = uploaded && { ...uploaded, addedFiles }
+    const workspace = uploaded && { ...uploaded.workspace, addedFiles }
     const earlier = { continues: plan.retry?.run, resumes: plan.resumedRun }
     const response = await send(deps, connection, { name: run, files, options, workspace, ...earlier })
     if (response.outcome !== 'submitted' || uploaded === undefined) return response
     await saveUnfetched(deps, { run, host, job: response.job, folder: plan.gate.root, workingFolder: folder })
     await reportMissing(deps, host, plan.gate.root, response.missing)
-    if (response.overlaps !== null && uploaded.kept.length > 0)
+    if (response.overlaps !== null && uploaded.workspace.kept.length > 0)
       deps.terminal.note(`Job ${response.overlaps} has not ended, so this job works in a copy at another path.`)
     return response
   })
@@ -104,7 +106,8 @@ export async function submitJob(
     const earlier = plan.retry && (await readRecord(deps, plan.retry.run))
     if (plan.retry && earlier) await saveRecord(deps, plan.retry.run, { ...earlier, retriedAs: job })
     await rememberCluster(deps, host, flags)
-    return { name: run, job, hasFiles: input !== undefined, path: `${site.store}/${run}` }
+    const summary = [uploadSummary ?? [], `Submitted job ${job} to ${host}.`].flat().join(' ')
+    return { name: run, job, hasFiles: input !== undefined, path: `${site.store}/${run}`, summary }
   }
   await removeUpload(deps, run)
   if (result.outcome === 'setup-failed')

@@ -30,6 +30,13 @@ export interface UploadOptions {
   readonly plan: Pick<JobPlan, 'flags' | 'gate' | 'sweep'>
 }
 
+/** A job's input on the cluster. */
+export interface Uploaded {
+  readonly workspace: Omit<WorkspaceRequest, 'addedFiles'>
+  /** A sentence about what was sent of the project. */
+  readonly summary: string | undefined
+}
+
 const MAX_NAMED = 6
 
 /** Returns a project's folder on the cluster, relative to that of all runs. */
@@ -41,14 +48,14 @@ export async function uploadInput(
   connection: Connection,
   input: JobInput,
   { run, store, plan: { flags, gate, sweep } }: UploadOptions,
-): Promise<Omit<WorkspaceRequest, 'addedFiles'>> {
+): Promise<Uploaded> {
   const { folder, files, listedAt, repositories } = input
   const id = projectOnCluster(deps, connection.host, folder)
   const cache = { id, target: projectTarget(id) }
   const mounts: MountRequest[] = []
   for (const dataset of input.datasets) mounts.push(...(await syncDataset(deps, connection, dataset, store, id)))
   mounts.push(...(await syncHistory(deps, connection, folder, repositories?.objects ?? [], store)))
-  await upload(deps, connection, { ...cache, folder, files, store })
+  const summary = await upload(deps, connection, { ...cache, folder, files, store })
   const unrestorable = [...(repositories?.unrestorable ?? [])]
   await saveUpload(deps, run, {
     project: { name: '', folder, file: '', cache, ...describeGiven(files), unrestorable },
@@ -69,7 +76,7 @@ export async function uploadInput(
   if (kept.length > 0)
     deps.terminal.note(printable(`The job also gets what is kept on the cluster: ${formatFirst(kept, MAX_NAMED)}.`))
   const linkTimes = Object.fromEntries(files.links.keys().map((path) => [path, secondOf(files.stamps.get(path))]))
-  return { mounts, kept, linkTimes }
+  return { workspace: { mounts, kept, linkTimes }, summary }
 }
 
 /** Says once that a cluster no longer has some of the folders that it kept. The caller must hold the project's lock. */
@@ -135,7 +142,8 @@ function syncDataset(
       if (kind !== 'packages' && kind !== 'library')
         deps.terminal.note(`${dataName} is up to date on ${connection.host}.`)
     } else {
-      await upload(deps, connection, { id, folder, files, store, target, dataName })
+      const summary = await upload(deps, connection, { id, folder, files, store, target, dataName })
+      if (summary !== undefined) deps.terminal.note(summary)
       await request(deps, connection, 'freeze_data', { target, version })
     }
     return mounts.map((mount) => ({ ...mount, target, version }))
@@ -155,7 +163,7 @@ async function syncHistory(
   const [target, version] = [`.data/${id}`, `v-${shortHash(sets.map((set) => set.version))}`]
   if (!(await request(deps, connection, 'find_data', { target, version }))) {
     const packed = packObjects(sets, statePath(deps, `${id}.git`))
-    await upload(deps, connection, { ...packed, id, store, target, dataName: "git's history", isQuiet: true })
+    await upload(deps, connection, { ...packed, id, store, target, dataName: "git's history" })
     await request(deps, connection, 'freeze_data', { target, version })
   }
   return sets.map(({ name }, at) => ({ name, inner: String(at), kind: 'partial-copy', target, version }))

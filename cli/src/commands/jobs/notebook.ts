@@ -67,7 +67,7 @@ async function findOrSubmit(deps: JobsDeps, connection: Connection, flags: Flags
   const plan = await planJob(deps, connection.host, request, fetchEarlierResults(deps, connection, flags), connection)
   const run = await submitJob(deps, connection, plan)
   const limit = flags.time === undefined ? ` It ends after ${DEFAULT_HOURS} hours at the latest.` : ''
-  terminal.note(`Submitted job ${run.job} to ${connection.host}.${limit}`)
+  terminal.note(run.summary + limit)
   return run
 }
 

@@ -98,7 +98,7 @@ async function run(deps: JobsDeps, argv: readonly string[], flags: Flags): Promi
   const submitted = await submitJob(deps, connection, plan, streams)
   const { job } = submitted
   const tasks = plan.sweep === undefined ? '' : ` It has ${formatCount(plan.sweep.tasks.length, 'task')}.`
-  terminal.note(`Submitted job ${job} to ${host}.${tasks}`)
+  terminal.note(submitted.summary + tasks)
   if (flags.detach !== true) return await attach(deps, connection, submitted, streams, flags)
   terminal.note(`For its output and results, run: ${await formatJobCommand(deps, host, `logs ${job}`)}`)
   terminal.print(job)

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { formatFirst } from '@muster/protocol/format/count.ts'
+import { pathBelow } from '@muster/runtime/workstation/inspect-file.ts'
 import { LOCALHOST } from '../../cluster/local-connection.ts'
 import { isEnvironment } from '../../laptop/project-files.ts'
 import { useThisComputer } from '../existing.ts'
@@ -9,7 +10,7 @@ import { type Choice, emptyRecipe, type Recipe } from '../recipe.ts'
 import { type InstalledEnvironment, readEnvironment } from './environment.ts'
 import { type FoundEnvironment, findEnvironment } from './find-environment.ts'
 import { findPythonName, isPythonPath, readDefaultPython } from './imports.ts'
-import { findLacking, type Listed, listNames, type ReadSource, readListed } from './listed.ts'
+import { findLacking, isInstaller, type Listed, listNames, type ReadSource, readListed, selectUsed } from './listed.ts'
 import { readRLibrary, reproduceRLibrary } from './r-library.ts'
 import { type Reproduction, reproduceEnvironment, reproduceImports, withInherited } from './reproduce.ts'
 
@@ -96,7 +97,10 @@ function chooseEnvironment(job: Reproduction, recipe: Recipe, found: FoundEnviro
   const own = [...environment.conda, ...environment.packages]
   const isShort = findLacking(file, own).length > 0
   const all = isShort ? [...own, ...withInherited(job, environment, names).packages] : own
-  if (environment.python !== undefined && !hasAll(recipe, found.label, file, all)) return undefined
+  // Files go stale, and list developers' tools. The environment that she made for this project is what she runs.
+  const isProjectsOwn = pathBelow(job.folder, found.prefix) !== undefined && own.some(({ name }) => !isInstaller(name))
+  const needed = isProjectsOwn ? { ...file, requirements: selectUsed(job, file.requirements) } : file
+  if (environment.python !== undefined && !hasAll(recipe, found.label, needed, all)) return undefined
   reproduceEnvironment(job, recipe, found, environment, names)
   return { source: found.label, prefix: found.prefix, isInstalled: true }
 }

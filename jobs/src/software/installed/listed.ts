@@ -1,4 +1,5 @@
 import { CliError } from '@muster/runtime/workstation/cli-error.ts'
+import { listImports } from '../../laptop/scripts.ts'
 import { tableRequirements } from '../python-project.ts'
 import { emptyRecipe, type Project, parseTable, type Recipe, readText, stringsOf, tableAt } from '../recipe.ts'
 import { NOT_FOR_LINUX, packageName, RENAMED } from '../requirements.ts'
@@ -17,6 +18,16 @@ export type ReadSource = (recipe: Recipe) => unknown
 
 /** An installer is no part of a result, and many environments have none. */
 const INSTALLERS = ['python', 'pip', 'setuptools', 'wheel', 'uv']
+
+/** Whether a package only installs others. */
+export const isInstaller = (name: string): boolean => INSTALLERS.includes(name)
+
+/** Keeps the requirements that the command imports or runs under their own name. */
+export function selectUsed({ scan }: Project, requirements: readonly string[]): readonly string[] {
+  const modules = [...scan.commands, ...scan.sources.map(({ text }) => text)].flatMap(listImports)
+  const used = new Set([...modules.map((name) => name.replace(/\..*/, '')), ...scan.tokens].map(packageName))
+  return requirements.filter((line) => used.has(packageName(line)))
+}
 
 /** Reads what a file lists. Locks are slow to parse, so their manifest stands for them. */
 export function readListed(project: Project, path: string, read: ReadSource): Listed {
