@@ -59,7 +59,7 @@ test('without a terminal, a run stops with the options for yes and for no, even 
   await expect(plan({ yes: true }, JOB)).rejects.toMatchObject({
     code: 'not-interactive',
     hint:
-      `To send them, add "--allow .env --allow config.yaml --copy-secret token.txt --allow ${root}/in.csv --env MODEL --secret HF_TOKEN". ` +
+      `To give the job those, add "--allow .env --allow config.yaml --copy-secret token.txt --allow ${root}/in.csv --env MODEL --secret HF_TOKEN". ` +
       `To go without, add "--without .env --without config.yaml --without token.txt --without ${root}/in.csv --without MODEL --without HF_TOKEN". ` +
       'Each answer is remembered.',
   })
@@ -75,6 +75,14 @@ test("a typed value is no yes for the shell's, and a yes passes nothing to a job
   expect(await stopsFor({}, JOB)).toBe('--env MODEL')
   await plan({ env: ['MODEL'] }, JOB)
   expect((await plan()).variables.secrets.size).toBe(0)
+})
+
+test('--allow of a credential that she has declined asks again, once', async () => {
+  const { plan, stopsFor } = createProject({ 'token.txt': 'hush' })
+  await plan({ without: ['token.txt'] })
+  expect(await stopsFor({ allow: ['token.txt'] })).toBe('--copy-secret token.txt')
+  await plan({}, { replies: [''] })
+  expect((await plan()).sent).toEqual([])
 })
 
 test("a yes for a .env covers neither a cloud's key in it, nor a link in its place", async () => {

@@ -74,7 +74,7 @@ test('results are counted by top folder in one line, and many pictures hide no c
   const folder = deps.environment.workingFolder
   reportResults(deps, { folder, fetched, replaced: pictures, deleted: ['old/1', 'old/2'], backup: '/b', trash: '/t' })
   expect(printed()).toMatch(
-    /^Fetched 23 files: z\/fit\.py, out\/ \(2 files\), a0.* more\. Deleted old\/ \(2 files\) .*\/t\)\n$/,
+    /^Fetched 23 files: z\/fit\.py, 2 files in out\/, a0.* more\. Deleted 2 files in old\/ .*\/t\)\n$/,
   )
 })
 

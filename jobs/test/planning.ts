@@ -45,7 +45,7 @@ export function createProject(files: Readonly<Record<string, string>> = {}, vari
     stopsFor: (flags: SubmitFlags = {}, attempt: Attempt = {}) =>
       plan(flags, attempt).then(
         () => '',
-        (error) => /To send \w+, add "(.*?)"/.exec(error.hint)?.[1] ?? Promise.reject(error),
+        (error) => /To give the job \w+, add "(.*?)"/.exec(error.hint)?.[1] ?? Promise.reject(error),
       ),
     shell: (script: string) =>
       execFileSync('sh', ['-ec', script], { cwd: join(root, 'local'), env: childEnv, stdio: 'pipe' }),

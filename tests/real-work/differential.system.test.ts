@@ -151,6 +151,7 @@ describe('a job on Slurm gives the result that the laptop gives', OPTIONS, () =>
     test('f21: tasks that append to one table fail the run, and can share a folder', async () => {
       copy(parent, 'f21-sweep-appends')
       const sweep = (options: string) => `cd there/f21-*; muster run ${options} --array 1-4%1 -- python3 main.py {}`
+      await shell('cd there/f21-*; touch results.csv')
       expect(await shell(`${sweep('')} 2>&1 || echo $?`)).toMatch(/results\.csv.*--shared-folder.*\n3$/s)
       expect(await shell(`${sweep('--shared-folder')}; sort results.csv`)).toBe('1,1\n2,4\n3,9\n4,16')
     })
@@ -203,11 +204,11 @@ describe('a job on Slurm gives the result that the laptop gives', OPTIONS, () =>
   test('no file with secrets and no variable is sent without a yes, and each answer is remembered', async () => {
     const names = SECRET_FILES.join(' ')
     const output = await shell(`mkdir -p secrets/.streamlit; cd secrets; git init -q; export MODEL=large
-      for name in ${names}; do echo 'password = "sesame"' >$name; echo $name >>.gitignore; done
+      for name in ${names}; do echo "sesame for $name" >$name; echo $name >>.gitignore; done
       echo 'echo \${MODEL:-small} $(grep -rl sesam[e] .)' >job.sh
       muster run -- sh job.sh || echo stopped
       muster run $(printf -- '--without %s ' ${names}) --env MODEL -- sh job.sh
-      ssh campus 'grep -rlF \\"sesame\\" muster-runs' || true
+      ssh campus 'grep -rl "sesame for" muster-runs' || true
       muster run --allow config.yaml -- sh job.sh`)
     expect(output).toBe('stopped\nlarge\nlarge ./config.yaml')
   })

@@ -15,7 +15,7 @@ mkdir -p "$2" || exit
 [[ $(readlink "$1/cache") == "$2"/* ]] || ln -sfn "$2/muster-$UID" "$1/cache"
 bash "$1/program/shell/python.sh" "$1" set-up || exit
 # A job does not run again after it has completed.
-exec 9>"$1/turn" && flock 9 && rm -f "$1/exit" && exec bash "$1/program/shell/python.sh" "$1" job`
+exec 9>"$1/turn" && flock 9 && rm -f "$1/exit" "$1/attempt" && exec bash "$1/program/shell/python.sh" "$1" job`
 
 /** An ordinary user of a cluster. Each worker is a cache folder. */
 export type Account = ReturnType<typeof createAccount>

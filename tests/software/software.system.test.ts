@@ -220,26 +220,23 @@ tasks = { fit = { cmd = "python -m alpha", depends-on = ["first"] } }`
     const [port, token] = address().trim().split(' ')
     expect(server.stderr()).toContain('Installing JupyterLab')
     expect((await fetch(`http://127.0.0.1:${port}/api/kernels`)).status).toBe(403)
-    const response = await fetch(`http://127.0.0.1:${port}/api/kernels?token=${token}`, { method: 'POST' })
-    const { id } = (await response.json()) as { id: string }
-    const socket = new WebSocket(`ws://127.0.0.1:${port}/api/kernels/${id}/channels?token=${token}`)
-    const header = { msg_id: '1', msg_type: 'execute_request', session: '1', version: '5.3' }
-    let output = ''
-    socket.onopen = () =>
-      socket.send(
-        JSON.stringify({
-          header,
-          parent_header: {},
-          metadata: {},
-          channel: 'shell',
-          content: { code: files['cell.py'], silent: false },
-        }),
-      )
-    socket.onmessage = ({ data }) => {
-      output += JSON.parse(data).content.text ?? ''
+    async function runCell() {
+      const response = await fetch(`http://127.0.0.1:${port}/api/kernels?token=${token}`, { method: 'POST' })
+      const { id } = (await response.json()) as { id: string }
+      const socket = new WebSocket(`ws://127.0.0.1:${port}/api/kernels/${id}/channels?token=${token}`)
+      const header = { msg_id: '1', msg_type: 'execute_request', session: id, version: '5.3' }
+      const content = { code: files['cell.py'], silent: false }
+      let output = ''
+      socket.onopen = () =>
+        socket.send(JSON.stringify({ header, parent_header: {}, metadata: {}, channel: 'shell', content }))
+      socket.onmessage = ({ data }) => {
+        output += JSON.parse(data).content.text ?? ''
+      }
+      await expect.poll(() => output).toBe(expected)
+      socket.close()
     }
-    await expect.poll(() => output).toBe(expected)
-    socket.close()
+    // Kernels that start together must not get the same sockets.
+    await Promise.all([runCell(), runCell(), runCell()])
     const processes = await outputOf(account.shell('ps -eww -o args'))
     expect(processes + server.stdout() + server.stderr()).not.toContain(token)
   })

@@ -63,9 +63,8 @@ function explainStop(lacks: readonly Lack[], advice: readonly string[]): CliErro
   const items = lacks.map(({ name, reason }) => `${name} (${reason})`)
   const sent = lacks.filter(({ waiver }) => waiver === undefined)
   const [yes, no] = [sent.flatMap((one) => one.yes ?? []), sent.flatMap((one) => one.no ?? [])]
-  const what = sent.length === 1 ? 'it' : 'them'
   const hints = [
-    ...(yes.length > 0 ? [`To send ${what}, add "${yes.join(' ')}".`] : []),
+    ...(yes.length > 0 ? [`To give the job ${sent.length === 1 ? 'that' : 'those'}, add "${yes.join(' ')}".`] : []),
     ...(no.length > 0 ? [`To go without, add "${no.join(' ')}".`] : []),
     ...lacks.flatMap((one) => (one.waiver === undefined ? [] : `To ${one.waiver}, add "${one.yes}".`)),
     'Each answer is remembered.',

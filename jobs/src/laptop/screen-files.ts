@@ -4,7 +4,7 @@ import { formatCount, formatFirst } from '@muster/protocol/format/count.ts'
 import { followLinks, readStart, withParents } from '@muster/runtime/workstation/inspect-file.ts'
 import type { JobsDeps } from '../deps.ts'
 import type { CredentialFinder } from './credential-files.ts'
-import type { Decisions } from './decisions.ts'
+import type { Decisions, Topic } from './decisions.ts'
 import type { GitView } from './git-ignored.ts'
 import { type Lack, optionsFor } from './lacks.ts'
 import { findPrivateFiles } from './private-files.ts'
@@ -48,8 +48,12 @@ export function screenFiles(
       .slice(0, -1)
       .map((one) => decisions.get([kind, join(folder, one)]))
       .find((decision) => decision !== undefined)
-  const decisionFor = ({ kind, path }: Doubt) =>
-    nearest(kind, path) ?? (nearest('private', path) === false ? false : undefined)
+  function decisionFor({ kind, path }: Doubt): boolean | undefined {
+    const [own, allowed] = [kind, 'private' as const].map((one) => decisions.get([one, join(folder, path)]))
+    // --allow sends no credential, but must not be ignored because of an earlier no.
+    if (own === false && allowed === true) return undefined
+    return nearest(kind, path) ?? (nearest('private', path) === false ? false : undefined)
+  }
   function isSettled(path: string): boolean {
     const stats = files.get(path)
     const isResult = stats !== undefined && written.get(path) === stampOf(stats)
@@ -85,6 +89,11 @@ export function screenFiles(
   }
 }
 
+/** A no also withdraws an earlier --allow of the file. */
+function decisionsOn(kind: Doubt['kind'], real: string, isYes: boolean): (readonly [Topic, boolean])[] {
+  return (isYes ? [kind] : [kind, 'private' as const]).map((one) => [[one, real], isYes])
+}
+
 function describeGroup({ environment }: JobsDeps, decisions: Decisions, folder: string, doubts: readonly Doubt[]) {
   const start = followLinks(environment.workingFolder)
   function describeLack({ path, kind, reason }: Doubt, suffix = ''): Lack {
@@ -96,7 +105,7 @@ function describeGroup({ environment }: JobsDeps, decisions: Decisions, folder: 
         (inner.startsWith('../../../') ? real : inner) + suffix,
       ),
       reason,
-      decide: (isYes) => decisions.record([[[kind, real], isYes]]),
+      decide: (isYes) => decisions.record(suffix === '' ? decisionsOn(kind, real, isYes) : [[[kind, real], isYes]]),
     }
   }
 
@@ -115,6 +124,7 @@ function describeGroup({ environment }: JobsDeps, decisions: Decisions, folder: 
     reason,
     yes: separate.map(({ yes }) => yes).join(' '),
     no: separate.map(({ no }) => no).join(' '),
-    decide: (isYes: boolean) => decisions.record(doubts.map(({ kind, path }) => [[kind, join(folder, path)], isYes])),
+    decide: (isYes: boolean) =>
+      decisions.record(doubts.flatMap(({ kind, path }) => decisionsOn(kind, join(folder, path), isYes))),
   }
 }

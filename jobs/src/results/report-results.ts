@@ -23,9 +23,11 @@ export function reportResults({ terminal, environment }: JobsDeps, applied: Appl
   const { folder, fetched, replaced, deleted, backup, trash } = applied
   const list = (paths: readonly string[]) => formatFirst(countByFolder(paths), MAX_NAMED)
   const where = folder === environment.workingFolder ? '' : ` into ${folder}`
+  const isOneFolder = fetched.length > 1 && countByFolder(fetched).length === 1
+  const total = isOneFolder ? '' : ` ${formatCount(fetched.length, 'file')}`
   const sentences = [
     heading,
-    fetched.length > 0 && `Fetched ${formatCount(fetched.length, 'file')}${where}: ${list(fetched)}`,
+    fetched.length > 0 && `Fetched${total}${where}${total || where ? ':' : ''} ${list(fetched)}`,
     deleted.length > 0 && `Deleted ${list(deleted)} (kept for ${KEPT_DAYS} days in ${quoteForDisplay(trash)})`,
   ]
   const line = printable(sentences.filter(Boolean).join('. '))
@@ -44,7 +46,9 @@ export function countByFolder(paths: readonly string[]): readonly string[] {
   const rank = (members: readonly string[]) => (members.every(isData) ? 1 : 0) + (members.length > 1 ? 0 : 0.5)
   return groups
     .toSorted(([, left], [, right]) => rank(left) - rank(right))
-    .flatMap(([, members]) => (members.length === 1 ? members : `${commonFolderOf(members)} (${members.length} files)`))
+    .flatMap(([, members]) =>
+      members.length === 1 ? members : `${members.length} files in ${commonFolderOf(members)}`,
+    )
 }
 
 /** Returns it with a final slash. */

@@ -43,6 +43,8 @@ interface Site {
 
 /** An upload that takes longer has a worker launched meanwhile. */
 const WARM_UP_MS = 3000
+/** The line in which the cluster's program, or the filter of Muster's Slurm, names a default time limit. */
+const TIME_LIMIT = /^(?:sbatch: )?(This job (?:has a|gets the default) time limit of [\w ,.-]*)$\n?/m
 
 /** Uploads a job's input, and submits it. @returns the run, with its `path` on the cluster and a `summary` for the user @throws {CliError} */
 export async function submitJob(
@@ -81,10 +83,16 @@ export async function submitJob(
   }
   await using warmUp = site.settings.isManaged ? scheduleWarmUp(deps, connection, batch, run, plan) : undefined
 
-  let uploadSummary: string | undefined
+  /** What the run's one line about its submission says besides. */
+  const said: Partial<Record<'upload' | 'timeLimit', string | undefined>> = {}
+  function onOutput(text: string): void {
+    said.timeLimit = TIME_LIMIT.exec(text)?.[1] ?? said.timeLimit
+    const rest = text.replace(TIME_LIMIT, '').trimEnd()
+    if (rest !== '') deps.terminal.relay('stderr', Buffer.from(`${rest}\n`))
+  }
   const result = await withFolderLock(deps, plan.gate.root, async () => {
     const uploaded = input && (await uploadInput(deps, connection, input, { run, store: site.store, plan }))
-    uploadSummary = uploaded?.summary
+    said.upload = uploaded?.summary
     warmUp?.skip()
     await saveRecord(deps, run, record)
     const addedFiles = Object.fromEntries(
@@ -92,7 +100,7 @@ export async function submitJob(
     )
     const workspace = uploaded && { ...uploaded.workspace, addedFiles }
     const earlier = { continues: plan.retry?.run, resumes: plan.resumedRun }
-    const response = await send(deps, connection, { name: run, files, options, workspace, ...earlier })
+    const response = await send(deps, connection, { name: run, files, options, workspace, ...earlier }, onOutput)
     if (response.outcome !== 'submitted' || uploaded === undefined) return response
     await saveUnfetched(deps, { run, host, job: response.job, folder: plan.gate.root, workingFolder: folder })
     await reportMissing(deps, host, plan.gate.root, response.missing)
@@ -106,7 +114,7 @@ export async function submitJob(
     const earlier = plan.retry && (await readRecord(deps, plan.retry.run))
     if (plan.retry && earlier) await saveRecord(deps, plan.retry.run, { ...earlier, retriedAs: job })
     await rememberCluster(deps, host, flags)
-    const summary = [uploadSummary ?? [], `Submitted job ${job} to ${host}.`].flat().join(' ')
+    const summary = [said.upload, `Submitted job ${job} to ${host}.`, said.timeLimit].filter(Boolean).join(' ')
     return { name: run, job, hasFiles: input !== undefined, path: `${site.store}/${run}`, summary }
   }
   await removeUpload(deps, run)
@@ -240,11 +248,16 @@ function scheduleWarmUp(
   }
 }
 
-/** Submits a run, and shows what the cluster prints meanwhile. */
-function send(deps: JobsDeps, connection: Connection, params: Requests['submit']): Promise<ResultOf<'submit'>> {
+/** Submits a run. @param onOutput - gets what the cluster prints meanwhile */
+function send(
+  deps: JobsDeps,
+  connection: Connection,
+  params: Requests['submit'],
+  onOutput: (text: string) => void,
+): Promise<ResultOf<'submit'>> {
   const { terminal, signal } = deps
   return reconnecting(deps, connection.host, () =>
-    connection.call('submit', params, signal, ({ output }) => terminal.relay('stderr', Buffer.from(`${output}\n`))),
+    connection.call('submit', params, signal, ({ output }) => onOutput(output)),
   ).catch((error: unknown) => {
     if (signal.aborted) terminal.warn('The job may have been submitted. Check with "muster jobs".')
     throw error
