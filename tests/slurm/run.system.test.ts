@@ -239,7 +239,14 @@ echo 98765 >job; sed -i 's/.$/&-2/' cluster; mkdir -p .muster-secrets; touch .mu
     appendFileSync(config, `Host uni\n${copied}UserKnownHostsFile /dev/null\nStrictHostKeyChecking no\n`)
     const folder = laptop.project({ a: '' })
     const run = (...options: readonly string[]) =>
-      laptop.muster(folder, ['run', ...options, '--', 'sh', '-c', `echo $SSH_CONNECTION ${inJob.account}; pwd >at.log`])
+      laptop.muster(folder, [
+        'run',
+        ...options,
+        '--',
+        'sh',
+        '-c',
+        `echo $SSH_CONNECTION ${inJob.account}; echo $MUSTER_RUN >at.log`,
+      ])
     expect((await run('--cluster', 'uni', '--partition', 'gpu').ended).stderr).toContain(
       isSlurm ? '--partition: main.' : 'only Slurm has --partition',
     )

@@ -33,6 +33,16 @@ function createProject() {
   }
 }
 
+test("a build that has recorded the cluster's path fails the run, until she accepts another path", TAGS, async () => {
+  const { muster } = createProject()
+  // A job that uses srun does not get her path.
+  const script = 'true || srun; mkdir -p build; pwd -P | tee build/log.txt >>build/CMakeCache.txt'
+  const configure = (...options: readonly string[]) => muster(['run', ...options, '--', 'sh', '-c', script])
+  const { code, stderr } = await configure()
+  expect([code, stderr]).toEqual([3, expect.stringContaining('recorded paths of lab in build/CMakeCache.txt,')])
+  expect((await configure('--no-same-path')).code).toBe(0)
+})
+
 describe('before a run', TAGS, () => {
   test('the jobs that have ended are fetched, oldest first, and keep their logs and their conflicts', async () => {
     const { read, run, muster, start, fetch } = createProject()

@@ -29,6 +29,7 @@ import { findDeletedInterim, withArrived } from './interim-results.ts'
 import { locateProject } from './locate-project.ts'
 import type { MergedResults } from './merge-results.ts'
 import { formatPaths, type Problem, recordProblems } from './problems.ts'
+import { findRecordedPaths } from './recorded-paths.ts'
 import { type Release, releaseRun } from './release-run.ts'
 import { reportResults } from './report-results.ts'
 import { touchEdits } from './touch-edits.ts'
@@ -269,7 +270,11 @@ async function conclude(
     const resultsAt = entries.reduce((latest, entry) => Math.max(latest, timeOf(entry)), 0)
     await withFolderLock(deps, folder, async () => touchEdits(project, resultsAt))
   }
-  const problems = [...(isFirst && isOwn ? findUnapplied(collected) : []), ...findUndelivered(delivered, pathOf)]
+  const problems = [
+    ...(isFirst && isOwn ? findUnapplied(collected) : []),
+    ...findUndelivered(delivered, pathOf),
+    ...(isOwn ? await findRecordedPaths(deps, connection.host, folder, results.fetched) : []),
+  ]
   if (hasEnded && isOwn) await recordProblems(deps, run.name, problems)
   return { results, problems }
 }

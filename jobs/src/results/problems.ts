@@ -12,7 +12,7 @@ const Problem = Type.Object({
   hint: Type.String(),
   /** The first few of the paths that it is about. */
   paths: Type.Array(Type.String()),
-  /** Whether the user's own change has taken precedence, so that the next job lacks nothing. */
+  /** Whether the next job lacks nothing, as when the user's own change has taken precedence. */
   isConflict: Type.Optional(Type.Boolean()),
 })
 
