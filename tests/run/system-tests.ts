@@ -90,8 +90,8 @@ export const RELEASE_TIER = [
   'long-year',
 ]
 
-/** These emulate several machines, and miss their timeouts if they have to share the processors. */
-export const ALONE = ['native-network', 'openstack-boot', 'tests/real-kernel/']
+/** These emulate several machines or time their probes, and miss their timeouts if they have to share the processors. */
+export const ALONE = ['native-network', 'openstack-boot', 'tests/real-kernel/', 'tests/rig/mesh-rig']
 
 /** The suite's tests that boot whole clusters or stock images, in the order in which they start. */
 const CLUSTERS = [

@@ -134,8 +134,9 @@ describe.each(TESTED_RELEASES)(
     })
 
     test('two halves share a card, and a worker that registered without shards gets them', async () => {
-      const state = () => head.must(`sinfo --noheader --Node --nodes=${SETUP.name} --format='%T %E'`)
-      const untilIdle = () => expect.poll(state, { interval: 1000 }).toBe('idle none')
+      // Slurm updates a node's usage only when it lists all nodes.
+      const states = () => head.must(`sinfo --noheader --Node --format='%N %T'`)
+      const untilIdle = () => expect.poll(states, { interval: 1000 }).toContain(`${SETUP.name} idle`)
       await untilIdle()
       await worker.must('systemctl stop slurmd')
       await head.must(`scontrol delete NodeName=${SETUP.name}`)

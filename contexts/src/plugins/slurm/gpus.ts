@@ -2,7 +2,7 @@ import { SHARDS_PER_GPU } from '@muster/protocol/wire/clusters/gpus.ts'
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
 import { requiredGpus } from '../../resources/cluster-setup.ts'
 import type { FileResource } from '../../resources/resource.ts'
-import { SCRIPT_FOLDER, scriptFile, textFile } from './layout.ts'
+import { SCRIPT_FOLDER, STARTED_FILE, scriptFile, textFile } from './layout.ts'
 
 const DETECT_SCRIPT = `${SCRIPT_FOLDER}/detect-gpus`
 const DROP_IN = '/etc/systemd/system/slurmd.service.d/muster-gpus.conf'
@@ -11,7 +11,7 @@ const OPTIONS_FILE = '/run/muster-slurmd-gpus'
 
 /** Slurm keeps the resources with which a node first registered, and those of 0.5.0 had no shards. */
 const FORGET_WITHOUT_SHARDS = `node=$(uname -n | cut -d. -f1)
-case $(timeout 5 sinfo --noheader --Node --nodes="$node" --format='%T %G') in
+[ ! -e ${STARTED_FILE} ] || case $(timeout 5 sinfo --noheader --Node --nodes="$node" --format='%T %G') in
   *shard*) ;;
   idle*) timeout 5 scontrol delete "NodeName=$node" || true ;;
 esac`
