@@ -84,15 +84,15 @@ export async function submitJob(
   await using warmUp = site.settings.isManaged ? scheduleWarmUp(deps, connection, batch, run, plan) : undefined
 
   /** What the run's one line about its submission says besides. */
-  const said: Partial<Record<'upload' | 'timeLimit', string | undefined>> = {}
+  const sentences: Partial<Record<'upload' | 'timeLimit', string | undefined>> = {}
   function onOutput(text: string): void {
-    said.timeLimit = TIME_LIMIT.exec(text)?.[1] ?? said.timeLimit
+    sentences.timeLimit = TIME_LIMIT.exec(text)?.[1] ?? sentences.timeLimit
     const rest = text.replace(TIME_LIMIT, '').trimEnd()
     if (rest !== '') deps.terminal.relay('stderr', Buffer.from(`${rest}\n`))
   }
   const result = await withFolderLock(deps, plan.gate.root, async () => {
     const uploaded = input && (await uploadInput(deps, connection, input, { run, store: site.store, plan }))
-    said.upload = uploaded?.summary
+    sentences.upload = uploaded?.summary
     warmUp?.skip()
     await saveRecord(deps, run, record)
     const addedFiles = Object.fromEntries(
@@ -114,7 +114,9 @@ export async function submitJob(
     const earlier = plan.retry && (await readRecord(deps, plan.retry.run))
     if (plan.retry && earlier) await saveRecord(deps, plan.retry.run, { ...earlier, retriedAs: job })
     await rememberCluster(deps, host, flags)
-    const summary = [said.upload, `Submitted job ${job} to ${host}.`, said.timeLimit].filter(Boolean).join(' ')
+    const summary = [sentences.upload, `Submitted job ${job} to ${host}.`, sentences.timeLimit]
+      .filter(Boolean)
+      .join(' ')
     return { name: run, job, hasFiles: input !== undefined, path: `${site.store}/${run}`, summary }
   }
   await removeUpload(deps, run)
